@@ -59,8 +59,9 @@ struct NodeConfig {
 
   BackupStorageSettings backups;
 
-  uint32_t shards = 0;                 // 0: see ShardCount in sizing.h.
-  uint64_t memory_budget_bytes = 0;    // 0: see MemoryBudget in sizing.h.
+  uint32_t shards = 0;               // 0: see ShardCount in sizing.h.
+  uint64_t memory_budget_bytes = 0;  // 0: see MemoryBudget in sizing.h.
+  uint64_t sst_file_bytes = 64u << 20;
   Duration sync_interval{1'000'000};   // For writes acknowledged before their sync.
   Duration drain_timeout{20'000'000};  // For requests in progress at SIGTERM.
   LogLevel log_level = LogLevel::kInfo;

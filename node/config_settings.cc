@@ -134,6 +134,9 @@ std::vector<Setting> ResourceSettings() {
                "Maximum time that an acknowledged write may remain unsynced to disk, in milliseconds; 0: the operating "
                "system decides",
                0, kMostMs),
+      Advanced("sst-file-bytes", DYNAMO_FIELD(sst_file_bytes),
+               "Size of the files that compactions write, in bytes. The node keeps each file open", uint64_t{1} << 18,
+               uint64_t{1} << 30),
   };
 }
 

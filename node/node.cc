@@ -34,6 +34,7 @@ StoreSettings StoreSettingsOf(const NodeConfig& config, const Sizing& sizing, co
   StoreSettings settings;
   settings.directory = config.data_dir;
   settings.memory = sizing.store;
+  settings.file_bytes = config.sst_file_bytes;
   settings.headroom = headroom;
   settings.value_bytes_max = sizing.service.object_bytes_max;
   settings.syncer.interval = config.sync_interval;

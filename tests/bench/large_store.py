@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """Runs real nodes with one large partition, or one node with much data.
 
-usage: tests/bench/large_store.py BINARIES partition [--keys N] [--outage SECONDS]
+usage: tests/bench/large_store.py BINARIES partition [--keys N] [--outage SECONDS] [--against OLD]
        tests/bench/large_store.py BINARIES node [--gigabytes N] [--seconds N]
 
   partition  Three nodes hold Redis keys with one hash tag, of which a client changes 175 each second. An owner is down
              for a time, a node joins, a wiped node is replaced, and a backup is made. The nodes keep no hints, so that
-             anti-entropy brings all that the owner has missed.
-  node       One node is filled with values of 4 KiB, killed and started, and then takes writes at half its rate.
+             anti-entropy brings all that the owner has missed. At the end the nodes run the binaries OLD, for a
+             comparison of the server time with all background work.
+  node       One node is filled with values of 4 KiB in about 15,000 files, killed and started, and then takes writes at
+             half its rate.
 """
 
 from __future__ import annotations
@@ -24,13 +26,14 @@ import tempfile
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import stores
 from harness.nodes import REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until
 from harness.redis_server import Client
 
 MIB = 1 << 20
-BUDGET_MIB, VALUE_BYTES, WRITES_PER_SECOND = 512, 100, 175
+BUDGET_MIB, VALUE_BYTES, WRITES_PER_SECOND, FILES = 512, 100, 175, 15_000
 OPTIONS = (*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}MiB", "--hint-bytes-max", "0")
 
 
@@ -39,15 +42,25 @@ def key_of(number: int) -> bytes:
 
 
 def fill(address: str, keys: int) -> None:
-    """Sends without waiting for replies, of which each is +OK."""
-    chance = random.Random(1)
-    with socket.create_connection((address, REDIS_PORT)) as connection, connection.makefile("rb") as replies:
-        for first in range(0, keys, 2000):
-            numbers = range(first, min(first + 2000, keys))
-            pattern = b"*3\r\n$3\r\nSET\r\n$13\r\n%s\r\n$%d\r\n%s\r\n"
-            connection.sendall(b"".join(pattern % (key_of(number), VALUE_BYTES, chance.randbytes(VALUE_BYTES)) for number in numbers))
-            if (answered := replies.read(5 * len(numbers))) != b"+OK\r\n" * len(numbers):
-                raise RuntimeError(f"a write has failed: {answered.replace(b'+OK', b'').strip()[:200]!r}")
+    """Each connection sends 500 writes at a time, and repeats them if one is refused."""
+    connections, batch_keys = 32, 500
+    pattern = b"*3\r\n$3\r\nSET\r\n$13\r\n%s\r\n$%d\r\n%s\r\n"
+
+    def fill_share(share: int) -> None:
+        chance = random.Random(share)
+        with socket.create_connection((address, REDIS_PORT)) as connection, connection.makefile("rb") as replies:
+            for first in range(share * batch_keys, keys, connections * batch_keys):
+                numbers = range(first, min(first + batch_keys, keys))
+                batch = b"".join(pattern % (key_of(number), VALUE_BYTES, chance.randbytes(VALUE_BYTES)) for number in numbers)
+                for _ in range(10):
+                    connection.sendall(batch)
+                    if (answers := {replies.readline() for _ in numbers}) == {b"+OK\r\n"}:
+                        break
+                else:
+                    raise RuntimeError(f"writes keep failing: {answers}")
+
+    with ThreadPoolExecutor(connections) as pool:
+        list(pool.map(fill_share, range(connections)))
 
 
 class Writer(threading.Thread):
@@ -58,6 +71,14 @@ class Writer(threading.Thread):
         self._address, self._keys = address, keys
         self.written = self.failed = 0
         self.ended = threading.Event()
+
+    def __enter__(self) -> Writer:
+        self.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.ended.set()
+        self.join()
 
     def run(self) -> None:
         client, began = Client(self._address), time.monotonic()
@@ -79,7 +100,16 @@ def step(what: str, cluster: Cluster) -> Iterator[None]:
 def join(cluster: Cluster, addresses: list[str]) -> None:
     for address in addresses:
         cluster.add_node(address)
-        cluster.administer("cluster", "join", f"node-{address}", "--wait")
+    cluster.administer("cluster", "commit", *(f"--join=node-{address}" for address in addresses), "--wait")
+
+
+def replace_last(cluster: Cluster, address: str) -> None:
+    lost = cluster.nodes.pop()
+    lost.kill()
+    shutil.rmtree(lost.data_directory)
+    wait_until(lambda: cluster.nodes[0].metric("dynamo_membership_nodes_up") <= len(cluster.nodes))
+    cluster.add_node(address)
+    cluster.administer("cluster", "replace", f"node-{lost.address}", f"node-{address}", "--yes", "--wait")
 
 
 def await_rest(nodes: list[Node]) -> None:
@@ -107,36 +137,47 @@ def outage(cluster: Cluster, writer: Writer, seconds: float) -> None:
     print(f"the three nodes have read or fetched {read / MIB:.1f} MiB: {read / missed:.0f} bytes for each missed write", flush=True)
 
 
-def partition(binaries: pathlib.Path, keys: int, outage_seconds: float) -> int:
+def server_time(cluster: Cluster, writer: Writer, seconds: float) -> None:
+    first, before = writer.written, cluster.processor_seconds()
+    time.sleep(seconds)
+    micros = (cluster.processor_seconds() - before) * 1e6 / (writer.written - first)
+    print(f"{cluster.nodes[0].binaries}: {micros:.0f} us of server time for each write, with background work", flush=True)
+
+
+def compare_with(old: pathlib.Path, cluster: Cluster, keys: int, seconds: float) -> None:
+    for each in cluster.nodes:
+        each.binaries = old
+    cluster.restart(cluster.nodes)
+    with Writer(cluster.nodes[0].address, keys) as writer:
+        server_time(cluster, writer, seconds)
+
+
+def partition(binaries: pathlib.Path, keys: int, outage_seconds: float, old: pathlib.Path | None) -> int:
     with Cluster(binaries, ["127.0.15.1"], 8, options=OPTIONS) as cluster, tempfile.TemporaryDirectory(prefix="dynamo-large-") as backups:
         with step(f"one node takes {keys} keys", cluster):
             fill("127.0.15.1", keys)
         print(f"tables: {cluster.nodes[0].table_bytes() / MIB:.0f} MiB", flush=True)
-        writer = Writer("127.0.15.1", keys)
-        writer.start()
-        with step("two nodes join", cluster):
-            join(cluster, ["127.0.15.2", "127.0.15.3"])
-        with step("the new owners have compared all keys with the others", cluster):
-            await_rest(cluster.nodes)
-        outage(cluster, writer, outage_seconds)
-        with step("a backup", cluster):
-            cluster.administer("backup", "create", f"file://{backups}")
-        with step("a wiped node is replaced", cluster):
-            lost = cluster.nodes.pop()
-            lost.kill()
-            shutil.rmtree(lost.data_directory)
-            cluster.add_node("127.0.15.4")
-            wait_until(lambda: cluster.nodes[0].metric("dynamo_membership_nodes_up") <= 3)
-            cluster.administer("cluster", "replace", f"node-{lost.address}", "node-127.0.15.4", "--yes", "--wait")
-        writer.ended.set()
-        writer.join()
-    print(f"{writer.failed} of {writer.written} writes have failed")
+        with Writer("127.0.15.1", keys) as writer:
+            with step("two nodes join", cluster):
+                join(cluster, ["127.0.15.2", "127.0.15.3"])
+            with step("the new owners have compared all keys with the others", cluster):
+                await_rest(cluster.nodes)
+            server_time(cluster, writer, outage_seconds / 5)
+            outage(cluster, writer, outage_seconds)
+            with step("a backup", cluster):
+                cluster.administer("backup", "create", f"file://{backups}")
+            with step("a wiped node is replaced", cluster):
+                replace_last(cluster, "127.0.15.4")
+        print(f"{writer.failed} of {writer.written} writes have failed", flush=True)
+        if old is not None:
+            compare_with(old, cluster, keys, outage_seconds)
     return 1 if writer.failed else 0
 
 
 def node(binaries: pathlib.Path, gigabytes: float, seconds: float) -> int:
     value_bytes = 4096
-    with Cluster(binaries, ["127.0.15.1"], options=("--memory-budget-bytes", f"{BUDGET_MIB}MiB")) as cluster:
+    options = ("--memory-budget-bytes", f"{BUDGET_MIB}MiB", "--sst-file-bytes", str(int(gigabytes * 1e9 / FILES)))
+    with Cluster(binaries, ["127.0.15.9"], options=options) as cluster:
         only, keys = cluster.nodes[0], int(gigabytes * 1e9 / value_bytes)
         sized, began = ("--value-bytes", str(value_bytes), "--warm-up", "0"), time.monotonic()
         with step(f"the node takes {keys} keys", cluster):
@@ -160,13 +201,14 @@ def main() -> int:
     parser.add_argument("what", choices=["partition", "node"])
     parser.add_argument("--keys", type=int, default=19_000_000)
     parser.add_argument("--outage", type=float, default=600)
+    parser.add_argument("--against", type=pathlib.Path)
     parser.add_argument("--gigabytes", type=float, default=30)
     parser.add_argument("--seconds", type=float, default=600)
     arguments = parser.parse_args()
     binaries = arguments.binaries.resolve()
     if arguments.what == "node":
         return node(binaries, arguments.gigabytes, arguments.seconds)
-    return partition(binaries, arguments.keys, arguments.outage)
+    return partition(binaries, arguments.keys, arguments.outage, arguments.against)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs tables on many real nodes.
 
-usage: tests/bench/many_nodes.py BINARIES [--nodes N] [--seconds N] [--items N] [--only WORD]
+usage: tests/bench/many_nodes.py BINARIES [--nodes N] [--seconds N] [--items N] [--tags N] [--only WORD]
 
   failure   Two nodes that share partitions are killed while clients write to tables with an index and a stream. Each
             write that needs no partition without a majority must succeed, and afterwards indexes and streams must equal
@@ -93,21 +93,24 @@ def failure(cluster: Cluster, seconds: float) -> bool:
         differences = load.differences(others[0].address)
         print(f"{table}: {dict(sorted(load.outcomes.items()))}; {differences or 'the index and the stream equal the table'}", flush=True)
         holds &= not differences and all(kind == "affected" or outcome == "ok" for kind, outcome in load.outcomes)
+    if not any(kind == "unaffected" for load in loads for kind, _ in load.outcomes):
+        raise RuntimeError("each write has needed a partition without a majority, so the run shows nothing; repeat it")
     return holds
 
 
-def index(cluster: Cluster, items: int) -> None:
+def index(cluster: Cluster, items: int, tags: int) -> None:
     client = TableClient(cluster.nodes[0].address)
     client.create_table("large", key="S", number="N")
 
     def write(first: int) -> None:
-        puts = [{"PutRequest": {"Item": table_load.item_of(str(number), 0, f"tag{number}")}} for number in range(first, min(first + 25, items))]
+        numbers = range(first, min(first + 25, items))
+        puts = [{"PutRequest": {"Item": table_load.item_of(str(number), 0, f"tag{number % tags}")}} for number in numbers]
         writer = TableClient(cluster.nodes[first % len(cluster.nodes)].address)
         wait_until(lambda: writer.send("BatchWriteItem", {"RequestItems": {"large": puts}}).get("UnprocessedItems") == {})
 
     with concurrent.futures.ThreadPoolExecutor(8) as threads:
         list(threads.map(write, range(0, items, 25)))
-    began = time.monotonic()
+    began, before = time.monotonic(), cluster.processor_seconds()
     client.add_index("large", table_load.INDEX, tag="S")
     refused, longest = 0, 0.0
 
@@ -124,7 +127,9 @@ def index(cluster: Cluster, items: int) -> None:
 
     wait_until(is_built, every=0.2, minutes=30)
     seconds = time.monotonic() - began
-    print(f"an index of {items} items is built in {seconds:.1f} s; the longest DescribeTable takes {longest:.2f} s, and {refused} fail", flush=True)
+    used = cluster.processor_seconds() - before
+    print(f"an index of {items} items with {tags} keys is built in {seconds:.1f} s, with {used:.1f} s of server time", flush=True)
+    print(f"the longest DescribeTable takes {longest:.2f} s, and {refused} fail", flush=True)
 
 
 def main() -> int:
@@ -133,13 +138,14 @@ def main() -> int:
     parser.add_argument("--nodes", type=int, default=30)
     parser.add_argument("--seconds", type=float, default=300)
     parser.add_argument("--items", type=int, default=20_000)
+    parser.add_argument("--tags", type=int, help="keys of the index; default: one for each item")
     parser.add_argument("--only", choices=["failure", "index"])
     arguments = parser.parse_args()
     addresses = [f"127.0.15.{number + 1}" for number in range(arguments.nodes)]
     with Cluster(arguments.binaries.resolve(), addresses, options=OPTIONS) as cluster:
         holds = arguments.only == "index" or failure(cluster, arguments.seconds)
         if arguments.only != "failure":
-            index(cluster, arguments.items)
+            index(cluster, arguments.items, arguments.tags or arguments.items)
     return 0 if holds else 1
 
 

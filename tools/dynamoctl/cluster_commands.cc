@@ -5,11 +5,14 @@
 #include <boost/json/serialize.hpp>
 #include <map>
 #include <memory>
+#include <optional>
 #include <ostream>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "common/admin/client.h"
+#include "common/admin/ranges.h"
 #include "common/base/net.h"
 #include "common/base/text.h"
 #include "node/core/version/ordered_bucket.h"
@@ -47,6 +50,30 @@ std::string DescribeDisk(const admin::Disk& disk) {
                      disk.read_only ? "; this node REJECTS WRITES until space is freed" : "");
 }
 
+// For the N of a consistent bucket type. nullopt: the node does not tell.
+std::optional<std::vector<uint32_t>> PartitionsWithoutMajority(admin::Client& client, const admin::Topology& topology,
+                                                               const std::vector<admin::Member>& members) {
+  if (std::ranges::all_of(members, [](const admin::Member& member) { return member.liveness == "alive"; }))
+    return std::vector<uint32_t>();
+  const auto safety = client.GetSafety("");
+  if (!safety) return std::nullopt;
+  std::set<uint32_t> partitions;
+  for (const admin::Safety::Partition& each : safety->partitions) {
+    const auto needs_it = [&each](const auto& type) { return type.policy == "consistent" && type.n_val == each.n_val; };
+    if (2 * each.ready <= each.owners && std::ranges::any_of(topology.types, needs_it))
+      partitions.insert(each.partition);
+  }
+  return std::vector(partitions.begin(), partitions.end());
+}
+
+std::string DescribeWithoutMajority(const std::vector<uint32_t>& partitions) {
+  if (partitions.empty()) return "";
+  return fmt::format(
+      "Majority MISSING in {} ({}), where consistent keys and items fail; deletions of tables, new indexes and changes "
+      "of streams wait\n",
+      CountText(partitions.size(), "partition"), admin::FormatRanges(partitions));
+}
+
 const Row kMemberHeads{"NAME", "ID", "ZONE", "CAPACITY", "TOKENS", "STATE", "LIVENESS", "PEER ADDRESS"};
 
 Status ShowMembers(const Settings& settings) {
@@ -69,12 +96,16 @@ Status ShowStatus(const Settings& settings) {
   const auto disk = client.GetDisk();
   const auto topology = client.GetTopology();
   const admin::Sites sites = client.GetSites().value_or(admin::Sites());
+  const auto without_majority =
+      topology ? PartitionsWithoutMajority(client, *topology, members->members) : std::nullopt;
   if (settings.json()) {
     json::object out{{"identity", ToJson(*identity)}, {"members", ToJson(*members)}, {"hints", ToJson(*hints)}};
     out["ready"] = ready.has_value() && *ready;
     if (disk) out["disk"] = ToJson(*disk);
     if (topology) out["topology"] = ToJson(*topology);
     if (!sites.name.empty()) out["sites"] = ToJson(sites);
+    if (without_majority)
+      out["partitionsWithoutMajority"] = json::array(without_majority->begin(), without_majority->end());
     return PrintJson(settings, out);
   }
   std::ostream& out = *settings.out;
@@ -90,6 +121,7 @@ Status ShowStatus(const Settings& settings) {
                        topology->change_id, topology->moved, topology->to_move);
   }
   if (topology) out << DescribeLosses(*topology) << (topology->members.size() < 3 ? "" : WarningsOfOneCopy(*topology));
+  if (without_majority) out << DescribeWithoutMajority(*without_majority);
   if (!sites.name.empty()) out << DescribeSites(sites);
   if (disk) out << DescribeDisk(*disk);
   out << fmt::format("Hints    {} stored on this node for other nodes\n\n", hints->total);

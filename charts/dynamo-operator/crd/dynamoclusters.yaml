@@ -330,6 +330,7 @@ spec:
                     clock-cache-entries: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     background-bytes-per-second-min: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     sync-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    sst-file-bytes: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     request-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     object-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     siblings-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}

@@ -73,6 +73,7 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   options.create_missing_column_families = directory_.fresh();
   block_cache_ = std::make_shared<BlockCache>(settings_.memory);
   std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory, block_cache_->cache());
+  for (auto& family : families) family.options.target_file_size_base = settings_.file_bytes;
   for (rocksdb::ColumnFamilyDescriptor& family : families)
     family.options.disable_auto_compactions = !directory_.fresh();
   damage_ = std::make_unique<DamagedTables>(settings_.directory, log);

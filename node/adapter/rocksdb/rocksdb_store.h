@@ -31,6 +31,7 @@ struct StoreSettings {
   std::string directory;
   StoreMemory memory;
   SyncerSettings syncer;
+  uint64_t file_bytes = 64u << 20;                      // Of the tables that compactions write.
   Duration compactor_pause = std::chrono::seconds(10);  // See RocksdbCompactor.
   int cores = 2;                                        // Processors that the process may use.
   int reader_threads = 4;                               // Number of concurrent disk reads.

@@ -77,7 +77,7 @@ Bytes EncodeJournalState(const JournalState& state) {
   out.U8(kJournalFormat);
   WritePosition(state.head, out);
   for (const uint64_t number : {state.life, state.origin, state.trimmed, state.chunk_bytes, state.object_bytes,
-                                state.rescanned, state.listed, state.last_listed, state.removed_members})
+                                state.rescanned, state.listed, state.last_listed, state.receipts_listed_at})
     out.Varint(number);
   out.U8(state.listed_for.has_value());
   if (state.listed_for) out.Varint(*state.listed_for);
@@ -93,6 +93,10 @@ Bytes EncodeJournalState(const JournalState& state) {
     WritePosition(cursor.position, out);
     for (const uint64_t number : {cursor.premises, cursor.lineage, cursor.since}) out.U64(number);
   }
+  out.U8(state.types.has_value());
+  if (!state.types) return encoded;
+  out.Varint(state.types->size());
+  for (const std::string& type : *state.types) out.String(type);
   return encoded;
 }
 
@@ -102,7 +106,7 @@ Result<JournalState> DecodeJournalState(std::string_view encoded) {
   JournalState state;
   state.head = ReadPosition(in);
   for (uint64_t* number : {&state.life, &state.origin, &state.trimmed, &state.chunk_bytes, &state.object_bytes,
-                           &state.rescanned, &state.listed, &state.last_listed, &state.removed_members})
+                           &state.rescanned, &state.listed, &state.last_listed, &state.receipts_listed_at})
     *number = in.Varint();
   if (in.U8() != 0) state.listed_for = in.Varint();
   for (size_t left = in.Count(kHash128Bytes); left > 0; --left) {
@@ -113,6 +117,8 @@ Result<JournalState> DecodeJournalState(std::string_view encoded) {
     const std::pair<std::string, std::string> name{in.String(), in.String()};
     state.site_cursors[name] = {ReadPosition(in), in.U64(), in.U64(), in.U64()};
   }
+  if (in.U8() != 0) state.types.emplace();
+  for (size_t left = state.types ? in.Count(1) : 0; left > 0; --left) state.types->emplace(in.String());
   if (!in.at_end()) return MalformedJournal();
   return state;
 }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -81,6 +82,8 @@ struct SiteCursor {
   friend bool operator==(const SiteCursor&, const SiteCursor&) = default;
 };
 
+using StoredTypes = std::set<std::string, std::less<>>;
+
 struct JournalState {
   uint64_t life = 0;    // The start of the node since which all writes have gone through journals (rule J4).
   uint64_t origin = 0;  // Random. 0: the journal has ended, and no new one has begun.
@@ -94,10 +97,13 @@ struct JournalState {
   uint64_t last_listed = 0;  // The time of their latest page.
   // The reap lists have all that these settings allow to reap; nullopt: the objects have to be searched.
   std::optional<uint64_t> listed_for;
-  uint64_t removed_members = 0;  // The lists have had the receipts of so many.
+  uint64_t receipts_listed_at = 0;  // The version of the topology.
 
   // By site and bucket type.
   std::map<std::pair<std::string, std::string>, SiteCursor> site_cursors = {};
+
+  // No object is of another bucket type; nullopt: unknown.
+  std::optional<StoredTypes> types = {};
 
   // No key of the journal has a later time.
   uint64_t latest() const { return std::max(head.time, last_listed); }

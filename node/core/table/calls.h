@@ -367,9 +367,20 @@ struct EndStream {
 struct CatalogHead {
   static constexpr uint32_t kTablesMax = 2500;
 
-  uint32_t tables = 0;
+  static constexpr size_t kChangesMax = 16;
 
-  static auto Fields(auto& self) { return std::tie(self.tables); }
+  struct Change {
+    consistent::Version before = 0;  // Of the head.
+    std::string table;
+
+    static auto Fields(auto& self) { return std::tie(self.before, self.table); }
+  };
+
+  uint32_t tables = 0;
+  // The last ones, without a gap. Release 0.2.0 cannot read a head that has any.
+  std::vector<Change> changes = {};
+
+  static auto Fields(auto& self) { return std::tie(self.tables, self.changes); }
 };
 
 // Replaces a definition, and adds the tasks that the difference needs. Its keys are the head and the definition.
@@ -380,8 +391,9 @@ struct SwapDefinition {
 
   consistent::Version expected = 0;
   std::optional<Definition> next;
+  std::optional<Done> begins_changes = {};  // The head lists the changes from now on.
 
-  static auto Fields(auto& self) { return std::tie(self.expected, self.next); }
+  static auto Fields(auto& self) { return std::tie(self.expected, self.next, self.begins_changes); }
 };
 
 // Replaces or deletes the task that is the call's key, unless that task has ended.

@@ -590,6 +590,7 @@ class ProcedureRun {
     if (VersionAt(1) != swap.expected) return Fail(Errc::kConflict, "the table's definition has changed");
     Result<CatalogHead> head = ValueAt(0).empty() ? CatalogHead() : Decode<CatalogHead>(ValueAt(0));
     if (!head) return Fail(std::move(head.error()));
+    std::string name = swap.next ? swap.next->name : "";
     if (swap.expected == 0 && swap.next) {
       if (++head->tables > CatalogHead::kTablesMax)
         return Fail(Errc::kTooLarge, "Subscriber limit exceeded: There is a limit of 2500 tables");
@@ -597,6 +598,7 @@ class ProcedureRun {
     } else {
       const Result<Definition> before = Decode<Definition>(ValueAt(1));
       if (!before) return Fail(before.error());
+      name = before->name;
       view_->UseReserve();
       for (const Task& task : TasksOfChange(layout_, view_->version(), *before, swap.next ? &*swap.next : nullptr))
         AddTask(task);
@@ -610,6 +612,8 @@ class ProcedureRun {
       entry.stream.state = std::max(entry.stream.state, swap.next->state);
       view_->Put(layout_.StreamEntryOf(entry.table + '/' + entry.stream.label), Encode(entry));
     }
+    if (swap.begins_changes || !head->changes.empty()) head->changes.push_back({VersionAt(0), name});
+    if (head->changes.size() > CatalogHead::kChangesMax) head->changes.erase(head->changes.begin());
     PutAt(0, Encode(*head));
     swap.next ? PutAt(1, Encode(*swap.next)) : view_->Delete(1);
     return std::move(swap.next);

@@ -51,7 +51,6 @@ class KeyFetch {
 
   // The changes that a large value lacks here are mostly on their way, and it would travel whole.
   Async<Status> FetchLarge() {
-    constexpr Duration kChangesArriveWithin = std::chrono::seconds(1);
     bool waited = false;
     for (const auto& [key, head] : std::exchange(large_, {})) {
       Result<bool> has = co_await HasChangesOf(key, head);

@@ -15,6 +15,9 @@
 
 namespace dynamo {
 
+// A large value that lacks changes is looked at again after this time, before it travels whole.
+inline constexpr Duration kChangesArriveWithin = std::chrono::seconds(1);
+
 // What a comparison has found.
 struct Differences {
   uint64_t leaves_differing = 0;

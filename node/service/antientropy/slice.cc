@@ -33,11 +33,14 @@ uint64_t Slice::SumOf(Span span) const {
 
 Async<Result<Slice>> ReadSlice(SliceReader reader, SliceWanted wanted) {
   constexpr size_t kObjectsOfAPage = 4096, kEntryBytesMax = 512u << 10;
-  ShardContext* const shard = reader.shard;
+  LocalShard* const shard = reader.shard;
   const uint32_t partitions = shard->topology().partitions;
   RangeScan scan(shard->env.storage, ColumnFamily::kObjects, partitions, KeyRangeOf(wanted.span));
   Slice slice;
   slice.last = wanted.span.last;
+  const auto is_wanted = [&wanted](const std::string& type) { return !wanted.excluded.contains(type); };
+  if (!wanted.excluded.empty() && !shard->journal.MayStore(PartitionOf({wanted.span.first, 0}, partitions), is_wanted))
+    co_return slice;
   uint64_t bytes = 0, point = 0;
   for (bool full = false, ended = false; !ended && !scan.at_end();) {
     const auto page =

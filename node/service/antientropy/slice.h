@@ -8,7 +8,7 @@
 
 #include "node/core/antientropy/journal_format.h"
 #include "node/service/background/throttle.h"
-#include "node/service/base/shard_context.h"
+#include "node/service/replica/local_shard.h"
 
 namespace dynamo {
 
@@ -16,7 +16,7 @@ using TypeNames = std::set<std::string>;
 
 // What the comparisons of one shard use to read this node's objects. The pointers outlive it.
 struct SliceReader {
-  ShardContext* shard = nullptr;
+  LocalShard* shard = nullptr;
   Throttle* throttle = nullptr;
   std::function<void(const Bytes& storage_key)> on_corrupt;
 };

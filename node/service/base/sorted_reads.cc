@@ -6,16 +6,23 @@
 
 namespace dynamo {
 
+Async<Result<std::vector<ReadValue>>> ReadSome(Storage* storage, ColumnFamily family, std::vector<Bytes> keys,
+                                               size_t page_bytes) {
+  std::vector<ReadValue> values = co_await storage->GetMany(family, std::move(keys), page_bytes);
+  for (ReadValue& value : values) {
+    if (!value && value.error().code != Errc::kCorrupt) co_return Fail(std::move(value.error()));
+  }
+  co_return values;
+}
+
 Async<Status> ReadSorted(Storage* storage, ColumnFamily family, std::vector<Bytes> keys, size_t page_bytes,
                          OnValue found) {
   constexpr size_t kKeysOfARead = 256;
   for (size_t next = 0; next < keys.size();) {
     const auto some = std::span(keys).subspan(next, std::min(kKeysOfARead, keys.size() - next));
-    std::vector<Bytes> wanted(some.begin(), some.end());
-    for (auto& value : co_await storage->GetMany(family, std::move(wanted), page_bytes)) {
-      if (!value && value.error().code != Errc::kCorrupt) co_return Fail(std::move(value.error()));
-      found(next++, std::move(value));
-    }
+    auto values = co_await ReadSome(storage, family, std::vector(some.begin(), some.end()), page_bytes);
+    if (!values) co_return Fail(std::move(values.error()));
+    for (ReadValue& value : *values) found(next++, std::move(value));
   }
   co_return Status{};
 }

@@ -9,8 +9,15 @@
 
 namespace dynamo {
 
-// Called for each key, in order, with its index. kCorrupt: the value cannot be read.
-using OnValue = std::function<void(size_t index, Result<std::optional<Bytes>> value)>;
+// nullopt: the key is absent. kCorrupt: the value cannot be read.
+using ReadValue = Result<std::optional<Bytes>>;
+
+// The values of the first keys, at least one: as many as fit into `page_bytes`. Never kCorrupt.
+Async<Result<std::vector<ReadValue>>> ReadSome(Storage* storage, ColumnFamily family, std::vector<Bytes> keys,
+                                               size_t page_bytes);
+
+// Called for each key, in order, with its index.
+using OnValue = std::function<void(size_t index, ReadValue value)>;
 
 // `keys` ascend. `page_bytes`: of values that are in memory at a time, or one larger value. Any error but kCorrupt ends
 // it.

@@ -29,9 +29,11 @@ void Group::OnRequest(NodeId from, peer::GroupRequest request, OnAnswer answer) 
     return answer(acceptor.Confirm(TermOf(request.confirm()), dynamo::VersionOf(request.range())));
   if (!request.has_call()) return shard_->env.scope->Spawn(AnswerWhenDone(std::move(answer), Vote(std::move(request))));
   peer::GroupCall& call = *request.mutable_call();
-  const ChangeNumber hop{call.hop_boot(), call.hop_count()};
-  if (hop <= last_calls_[from]) return answer(Fail(Errc::kTimeout, "the request has arrived twice, or out of order"));
-  last_calls_[from] = hop;
+  if (call.mode() == peer::GroupCall::CHANGE) {
+    const ChangeNumber hop{call.hop_boot(), call.hop_count()};
+    if (hop <= last_calls_[from]) return answer(Fail(Errc::kTimeout, "the request has arrived twice, or out of order"));
+    last_calls_[from] = hop;
+  }
   const auto timeout_max = static_cast<uint64_t>(shard_->config->request_timeout_max.count());
   const TimePoint deadline = shard_->Now() + Duration(std::min(call.timeout_us(), timeout_max));
   OnCall({std::move(call), deadline, std::move(answer)});

@@ -49,7 +49,7 @@ class Group {
   LocalShard* shard_;
   CatchUps* catch_ups_;
   Mutex stale_reads_;  // They take turns, since only the first read of an object may show its size.
-  // The last call from each node. A call that was refused must not run when the network delivers it again.
+  // The last change from each node. A change that was refused must not run when the network delivers it again.
   std::map<NodeId, ChangeNumber> last_calls_;
   TimePoint give_back_at_ = TimePoint::max();
   Job repairing_{shard_->env, [this] { return RepairSlotInBackground(); }};

@@ -8,6 +8,7 @@
 
 #include "node/core/topology/disaster_recovery.h"
 #include "node/protocol/messages.h"
+#include "node/service/consistent/group_batches.h"
 #include "node/service/consistent/group_messages.h"
 
 namespace dynamo::consistent {
@@ -78,7 +79,8 @@ void GroupContext::SendCall(NodeId to, peer::GroupCall call, TimePoint deadline,
   peer::GroupRequest request;
   *request.mutable_call() = std::move(call);
   shard->metrics->forwards.Add();
-  Send(to, Encode(&request), deadline, std::move(on_answer));
+  SharedBytes body = Encode(&request);
+  env->batches->Send(this, to, request, std::move(body), deadline, std::move(on_answer));
 }
 
 // ---- This owner's store

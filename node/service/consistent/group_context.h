@@ -33,17 +33,17 @@ struct GroupId {
 };
 
 // Nodes send these as numbers.
-enum class ProcedureId : uint8_t { kNothing = 0, kObject = 1, kRedis = 2, kRestore = 3, kTable = 4 };
+enum class ProcedureId : uint8_t { kNothing = 0, kObject = 1, kRedis = 2, kRestore = 3, kTable = 4, kTableSize = 5 };
 using TypedProcedure = std::function<Reply(const std::string& type, std::string_view arguments, View* view)>;
 // Returns the reply to a read of one key if the size of the stored object is enough for it. The size may be outdated.
 using ReplyBySize = std::optional<Bytes> (*)(std::string_view arguments, size_t bytes);
 
-class VoteBatches;
+class GroupBatches;
 
 // What all groups of one shard share.
 struct GroupEnv {
   LocalShard* shard = nullptr;
-  VoteBatches* votes = nullptr;
+  GroupBatches* batches = nullptr;
 
   std::map<ProcedureId, TypedProcedure> procedures = {};
   std::map<ProcedureId, ReplyBySize> replies_by_size = {};
@@ -53,7 +53,6 @@ struct GroupEnv {
   std::function<void()> on_leader_idle = nullptr;
   std::function<void()> on_slow_work = nullptr;  // A leader has got its turn for large values, or has run long calls.
   TimePoint refuses_at_once_until = TimePoint::min();  // See Sender::kWithoutMajorityMax.
-  // For the steps of other leaders, which keep coming while this node's disk stands still.
 
   // Calls have run long in this wake-up, so those of other groups wait for the next.
   bool turn_is_used = false;

@@ -8,7 +8,6 @@
 
 #include "common/base/check.h"
 #include "node/env/async/task_group.h"
-#include "node/protocol/messages.h"
 #include "node/service/consistent/group.h"
 
 namespace dynamo::consistent {
@@ -24,7 +23,11 @@ constexpr Duration kAnnounceFor = std::chrono::seconds(2), kAnnounceEvery = Grou
 }  // namespace
 
 Groups::Groups(LocalShard* shard, AntiEntropy* anti_entropy)
-    : shard_(shard), votes_(shard), env_{shard, &votes_}, notices_(shard), catch_ups_(shard->env.scope, anti_entropy) {
+    : shard_(shard),
+      batches_(shard),
+      env_{shard, &batches_},
+      notices_(shard),
+      catch_ups_(shard->env.scope, anti_entropy) {
   shard->peer_handlers.Add(this, &Groups::OnRequest);
   shard->peer_handlers.Add(this, &Groups::OnVotes);
   shard->peer_handlers.Add(this, &Groups::OnNotices);
@@ -125,6 +128,7 @@ Async<Reply> Groups::Run(Call call) {
   }
   if (call.range) SetRange(*call.range, message.mutable_range());
   message.set_mode(call.mode);
+  message.set_is_part(call.is_part);
   message.set_procedure(static_cast<uint32_t>(call.procedure));
   message.set_arguments(std::move(call.arguments));
   Sender& sender = Of(call.group).sender;
@@ -162,25 +166,10 @@ void Groups::OnRequest(NodeId from, peer::GroupRequest request, PeerReply<peer::
 }
 
 void Groups::OnVotes(NodeId from, peer::GroupVotes votes, PeerReply<peer::GroupVoted> reply) {
-  struct Gathered {
-    PeerReply<peer::GroupVoted> reply;
-    int left = 0;
-    peer::GroupVoted voted = {};
+  const auto serve = [this, from](peer::GroupRequest request, OnAnswer answer) {
+    Serve(from, std::move(request), std::move(answer));
   };
-  if (votes.requests().empty()) return reply(peer::GroupVoted());
-  const auto all = std::make_shared<Gathered>(std::move(reply), votes.requests_size());
-  for (const Bytes& body : votes.requests()) {
-    const auto gather = [all, place = all->voted.add_answers()](Answer answer) {
-      *place = answer ? *std::move(answer) : AnswerWith(peer::GroupAnswer::FAILED);
-      if (--all->left == 0) all->reply(std::move(all->voted));
-    };
-    Result<peer::Request> request = ParseRequest(body);
-    if (request) {
-      Serve(from, std::move(*request->mutable_group()), gather);
-    } else {
-      gather(Fail(std::move(request.error())));
-    }
-  }
+  batches_.Unpack(votes, serve, std::move(reply));
 }
 
 void Groups::Serve(NodeId from, peer::GroupRequest request, OnAnswer answer) {
@@ -259,17 +248,6 @@ bool Groups::IsNeededReceipt(const ObjectKey& key) const {
   if (!types_.contains(key.type)) return false;
   const NodeId sender = SenderOfReceipt({key.bucket, key.key});
   return sender && shard_->topology().StatusOf(sender) == MembershipStatus::kMember;
-}
-
-std::vector<KeyPtr> Groups::ReceiptsOfRemovedMembers(PartitionId partition) const {
-  const Topology& topology = shard_->topology();
-  std::vector<KeyPtr> receipts;
-  for (const Member& member : topology.members) {
-    if (topology.StatusOf(member.id) != MembershipStatus::kRemoved) continue;
-    const KeyName name = ReceiptName(member.id, partition, topology.partitions);
-    for (const std::string& type : types_) receipts.push_back(PlaceOnRing({type, name.bucket, name.key}, topology));
-  }
-  return receipts;
 }
 
 Async<bool> Groups::MayReap(KeyPtr key) {

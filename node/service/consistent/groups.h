@@ -15,9 +15,9 @@
 #include "node/env/async/job.h"
 #include "node/env/handler/admin_handler.h"
 #include "node/service/consistent/catch_up.h"
+#include "node/service/consistent/group_batches.h"
 #include "node/service/consistent/group_context.h"
 #include "node/service/consistent/notices.h"
-#include "node/service/consistent/vote_batches.h"
 
 namespace dynamo::consistent {
 
@@ -37,6 +37,7 @@ struct Call {
   bool returns_values = false;       // The reply may have a value that the change deletes.
   std::optional<Range> range = {};   // The procedure gets the first page of its part in the group.
   TimePoint deadline = kNoDeadline;  // Groups::Run needs one.
+  bool is_part = false;  // One of many reads that are begun and awaited together, and so may share messages.
 };
 
 inline Call Until(TimePoint deadline, Call call) {
@@ -81,8 +82,7 @@ class Groups {
   Async<Result<uint64_t>> CheckDonor(ReplicaRange range, NodeId owner);
   // Whether the object is the receipt of a member, which must stay although it is a tombstone.
   bool IsNeededReceipt(const ObjectKey& key) const;
-  // The keys of these receipts in all groups of the partition, whether they exist or not.
-  std::vector<KeyPtr> ReceiptsOfRemovedMembers(PartitionId partition) const;
+
   // Whether this owner may agree to the removal of a tombstone in a consistent type (rule 13).
   Async<bool> MayReap(KeyPtr key);
   // Precedes the repair of a damaged object (rule 12).
@@ -107,7 +107,7 @@ class Groups {
   Async<Result<Duration>> AnnounceBusyLeaders();
 
   LocalShard* shard_;
-  VoteBatches votes_;
+  GroupBatches batches_;
   GroupEnv env_;
   Notices notices_;
   CatchUps catch_ups_;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/service/consistent/vote_batches.h"
+#include "node/service/consistent/group_batches.h"
 
 namespace dynamo::consistent {
 
@@ -72,14 +72,14 @@ void Round::Ask(NodeId owner) {
   if (agreed_.contains(owner) || shard_->topology().StatusOf(owner) != MembershipStatus::kMember) return;
   if (owner == shard_->self) return shard_->env.scope->Spawn(AskSelf(shared_from_this()));
   // A silent owner must not keep the step in memory.
-  group_->env->votes->Send(group_, owner, question_.request, body_, Deadline(),
-                           [weak = weak_from_this(), on_lagging = question_.on_lagging,
-                            needed = question_.request.needed(), owner, at = version_](Answer answer) {
-                             if (on_lagging && answer && answer->verdict() == peer::GroupAnswer::NEEDS_PREVIOUS)
-                               on_lagging(owner, needed);
-                             if (const std::shared_ptr<Round> round = weak.lock())
-                               round->Count(owner, at, std::move(answer));
-                           });
+  group_->env->batches->Send(group_, owner, question_.request, body_, Deadline(),
+                             [weak = weak_from_this(), on_lagging = question_.on_lagging,
+                              needed = question_.request.needed(), owner, at = version_](Answer answer) {
+                               if (on_lagging && answer && answer->verdict() == peer::GroupAnswer::NEEDS_PREVIOUS)
+                                 on_lagging(owner, needed);
+                               if (const std::shared_ptr<Round> round = weak.lock())
+                                 round->Count(owner, at, std::move(answer));
+                             });
 }
 
 Async<> Round::AskSelf(std::shared_ptr<Round> round) {

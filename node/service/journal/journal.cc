@@ -59,6 +59,12 @@ Journal::Part& Journal::Touch(PartitionId partition) {
 
 JournalState& Journal::Change(PartitionId partition) { return Touch(partition).state; }
 
+bool Journal::MayStore(PartitionId partition, const std::function<bool(const std::string&)>& matches) const {
+  const Part& part = parts_.at(partition);
+  return !part.state.types || std::ranges::any_of(*part.state.types, matches) ||
+         std::ranges::any_of(part.open.types(), matches);
+}
+
 uint64_t Journal::NextTime() { return last_time_ = std::max(last_time_ + 1, Now()); }
 
 JournalPosition Journal::StoredHead(PartitionId partition) const {
@@ -138,10 +144,11 @@ void Journal::OnLosing(PartitionId partition, WriteOps* ops) {
   ops->push_back(JournalPut(JournalKey(JournalRecord::kState, partition), EncodeJournalState(part.state)));
 }
 
-Async<Status> Journal::End(PartitionId partition) {
+Async<Status> Journal::End(PartitionId partition, StoredTypes types) {
   JournalState& state = Change(partition);
   state.origin = 0;
   state.listed_for.reset();
+  if (state.types) state.types->merge(types);
   if (Status stored = co_await Store(partition); !stored) co_return stored;
   co_return co_await Sync();
 }

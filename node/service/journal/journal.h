@@ -54,14 +54,17 @@ class Journal {
 
   // For operations that remove objects which no round has reaped (rule J6). Used like AddToTail.
   void OnLosing(PartitionId partition, WriteOps* ops);
-  // These two surround a bulk load (rule J4). After a success of End, no peer can read the journal.
-  Async<Status> End(PartitionId partition);
+  // These two surround a bulk load of objects of these types (rule J4). After a success of End, no peer can read the
+  // journal.
+  Async<Status> End(PartitionId partition, StoredTypes types);
   void Begin(PartitionId partition);
 
   // ---- The state
 
   const JournalState& StateOf(PartitionId partition) const { return parts_.at(partition).state; }
   JournalState& Change(PartitionId partition);
+  // Whether the partition may store an object of a bucket type that `matches`. This knowledge saves scans.
+  bool MayStore(PartitionId partition, const std::function<bool(const std::string& type)>& matches) const;
   // The last chunk that scans find. The time is 0 while the journal has ended.
   JournalPosition StoredHead(PartitionId partition) const;
   // Afterwards chunks have all notes that the partition had at the call, and the disk has its state.

@@ -78,6 +78,7 @@ JournalState FirstJournalState(const JournalState& earlier, uint64_t life, uint6
   state.last_listed = earlier.last_listed;
   if (is_new) state.rescanned = now;
   if (is_new) state.listed_for = 0;
+  if (is_new) state.types.emplace();
   return state;
 }
 
@@ -87,6 +88,7 @@ void OpenNotes::Add(const JournalNote& note, uint64_t now) {
   piece.ended = now;
   piece.object_bytes += note.object_bytes;
   AppendEntry(note.entry, &piece.entries);
+  if (const std::string_view type = TypeOfName(note.entry.name); !types_.contains(type)) types_.emplace(type);
   if (note.reapable != Reapable::kNo) List(note.entry.name, note.reapable);
 }
 
@@ -94,6 +96,8 @@ void OpenNotes::List(std::string_view name, Reapable list) { listed_[IndexOfList
 
 void OpenNotes::Close(PartitionId partition, const std::function<uint64_t()>& next_time, JournalState* state,
                       WriteOps* ops) {
+  if (state->types) state->types->merge(types_);
+  types_.clear();
   for (const Piece& piece : std::exchange(pieces_, {})) {
     const uint64_t time = std::max(piece.ended, state->head.time + 1);
     Bytes chunk = EncodeChunk({state->origin, state->head, piece.began, time, piece.object_bytes, piece.entries});

@@ -56,6 +56,7 @@ class OpenNotes {
   void Add(const JournalNote& note, uint64_t now);
   void List(std::string_view name, Reapable list);
   void DropEntries() { pieces_.clear(); }
+  const StoredTypes& types() const { return types_; }
   bool has_listed() const { return !listed_[0].empty() || !listed_[1].empty(); }
 
   // Makes chunks and pages of reap lists of all notes, and moves the head. `next_time` returns ascending times.
@@ -68,6 +69,7 @@ class OpenNotes {
   };
 
   std::vector<Piece> pieces_;
+  StoredTypes types_;
   std::array<std::vector<Bytes>, 2> listed_;  // For Reapable::kNow and kWhenOld.
 };
 

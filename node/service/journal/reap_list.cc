@@ -40,7 +40,7 @@ Async<Status> ReapList::Done() {
   const Result<WriteSequence> deleted = co_await shard_->env.storage->Write(std::exchange(deletions_, {}));
   if (!deleted) co_return Fail(deleted.error());
   from_ = ByteReader(std::string_view(last).substr(last.size() - sizeof(uint64_t))).U64() + 1;
-  // After a crash the count may be too high, which only costs a look at the list.
+  // After a crash the count may be too high, until the reaper finds both lists empty.
   uint64_t& listed = journal_->Change(partition_).listed;
   listed -= std::min(listed, names_);
   co_return Status{};

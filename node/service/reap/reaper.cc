@@ -4,12 +4,12 @@
 #include <limits>
 #include <utility>
 
-#include "node/core/antientropy/leaf_range.h"
 #include "node/core/reap/prune.h"
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/reap_messages.h"
 #include "node/service/base/range_scan.h"
+#include "node/service/base/sorted_reads.h"
 #include "node/service/journal/reap_list.h"
 #include "node/service/records/key_properties.h"
 
@@ -136,39 +136,65 @@ bool Reaper::Leads(PartitionId partition) {
 Async<> Reaper::ReapAll() {
   const uint32_t partitions = shard_->topology().partitions;
   // Continues where the last search stopped, so that all partitions get their turn.
-  for (uint32_t searched = 0; searched < partitions; ++searched, next_ = (next_ + 1) % partitions) {
-    const PartitionId partition = next_;
+  for (uint32_t searched = 0, first = next_; searched < partitions; ++searched) {
+    const PartitionId partition = (first + searched) % partitions;
     if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
     const bool may = MayBegin();
     shard_->metrics->reap_stopped.Set(may ? 0 : 1);
-    if (!may) co_return;
-    co_await CompleteLists(partition);
+    // The metric also counts what waits for a member that is down.
+    if (shard_->serving && shard_->topology().change_since == 0) co_await CompleteLists(partition);
+    if (!may) continue;
+    next_ = (partition + 1) % partitions;
     if (shard_->journal.StateOf(partition).listed == 0 && !shard_->journal.HasOpenList(partition)) continue;
     if (!co_await shard_->journal.Close(partition)) continue;
     for (const Reapable list : {Reapable::kNow, Reapable::kWhenOld}) co_await ReapListed(partition, list);
+    co_await RecountIfEmpty(partition);
   }
+}
+
+Async<> Reaper::RecountIfEmpty(PartitionId partition) {
+  Journal& journal = shard_->journal;
+  const uint64_t last_listed = journal.StateOf(partition).last_listed;
+  if (journal.StateOf(partition).listed == 0 || !co_await journal.Close(partition)) co_return;
+  for (const Reapable list : {Reapable::kNow, Reapable::kWhenOld}) {
+    const auto first = co_await shard_->env.storage->Scan(ColumnFamily::kNames,
+                                                          ReapListKey(partition, list, read_to_[{partition, list}]),
+                                                          ReapListKey(partition, list, last_listed + 1), 1, 1);
+    if (!first || !first->empty()) co_return;
+  }
+  if (journal.StateOf(partition).last_listed == last_listed) journal.Change(partition).listed = 0;
+}
+
+uint64_t Reaper::Settings() const {
+  return shard_->config->reap_vclock_entries_max ^ ServiceConfig().reap_vclock_entries_max;
+}
+
+void Reaper::OnTombstoneBesideValue(PartitionId partition) {
+  const std::optional<uint64_t> listed_for = shard_->journal.StateOf(partition).listed_for;
+  if (!listed_for || listed_for == SettingsWithAllowMult()) return;
+  shard_->journal.Change(partition).listed_for =
+      listed_for == Settings() ? std::optional(SettingsWithAllowMult()) : std::nullopt;
 }
 
 Async<> Reaper::CompleteLists(PartitionId partition) {
   Journal& journal = shard_->journal;
-  const uint64_t settings =
-      allow_mult_ + (shard_->config->reap_vclock_entries_max ^ ServiceConfig().reap_vclock_entries_max);
-  if (const std::optional<uint64_t> listed_for = journal.StateOf(partition).listed_for; listed_for != settings) {
+  const Span whole = SpanOfLeaves(partition, shard_->topology().partitions);
+  const std::optional<uint64_t> listed_for = journal.StateOf(partition).listed_for;
+  if (listed_for != Settings() && listed_for != SettingsWithAllowMult()) {
     if (listed_for) journal.Change(partition).listed_for.reset();
     // What only another owner has reaches the first one by anti-entropy.
-    if (Leads(partition) && co_await ListStored(partition)) journal.Change(partition).listed_for = settings;
+    if (Leads(partition) && co_await ListStored(partition, whole)) journal.Change(partition).listed_for = Settings();
   }
-  const Topology& topology = shard_->topology();
-  const uint64_t removed = topology.members.size() - topology.MemberIds().size();
-  if (removed == journal.StateOf(partition).removed_members) co_return;
-  journal.Change(partition).removed_members = removed;
-  for (const KeyPtr& receipt : groups_->ReceiptsOfRemovedMembers(partition)) journal.List(*receipt, Reapable::kNow);
+  // The receipt of a member becomes reapable without a write, and the topology may have forgotten that member already.
+  const TopologyVersion version = shard_->topology().version;
+  const uint64_t stamp = (uint64_t{version.generation} << 40) + version.epoch;
+  if (!shard_->topology().HasConsistentTypes() || journal.StateOf(partition).receipts_listed_at == stamp) co_return;
+  const Span receipts{whole.first, whole.first | (UINT64_MAX >> (8 * kPositionInKeyBytes))};
+  if (co_await ListStored(partition, receipts)) journal.Change(partition).receipts_listed_at = stamp;
 }
 
-Async<bool> Reaper::ListStored(PartitionId partition) {
-  const uint32_t partitions = shard_->topology().partitions;
-  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, partitions,
-                 LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1));
+Async<bool> Reaper::ListStored(PartitionId partition, Span span) {
+  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, shard_->topology().partitions, KeyRangeOf(span));
   const uint64_t origin = shard_->journal.StateOf(partition).origin;
   while (!scan.at_end()) {
     const auto page = co_await scan.Next(kFindItems, shard_->config->background_page_bytes);
@@ -239,23 +265,21 @@ void Reaper::KeepListed(const PlacedKey& key, Reapable list) {
 Async<Result<Reaper::Found>> Reaper::Find(std::span<const KeyPtr>* keys) {
   std::vector<Bytes> names;
   for (const KeyPtr& key : keys->first(std::min(keys->size(), kFindItems))) names.push_back(key->storage_key);
-  const auto values = co_await shard_->env.storage->GetMany(ColumnFamily::kObjects, std::move(names), kRoundBytes);
-  const auto failed =
-      std::ranges::find_if(values, [](const auto& value) { return !value && value.error().code != Errc::kCorrupt; });
-  if (failed != values.end()) co_return Fail(failed->error());
+  const auto values = co_await ReadSome(shard_->env.storage, ColumnFamily::kObjects, std::move(names), kRoundBytes);
+  if (!values) co_return Fail(values.error());
   Found found;
   uint64_t bytes = 0;
-  for (size_t i = 0; i < values.size(); ++i) {
-    const KeyPtr& key = (*keys)[i];
+  for (const ReadValue& value : *values) {
+    const KeyPtr& key = keys->front();
+    *keys = keys->subspan(1);
     // Damaged objects are left to anti-entropy.
-    if (!values[i] || (*values[i] && !DecodeValueHeader(**values[i]))) {
+    if (!value || (*value && !DecodeValueHeader(**value))) {
       shard_->journal.List(*key, Reapable::kWhenOld);
-    } else if (*values[i]) {
-      bytes += key->storage_key.size() + (*values[i])->size();
-      Examine(key, **values[i], &found);
+    } else if (*value) {
+      bytes += key->storage_key.size() + (*value)->size();
+      Examine(key, **value, &found);
     }
   }
-  *keys = keys->subspan(values.size());
   co_await throttle_.Spend(bytes);
   co_return found;
 }
@@ -267,6 +291,8 @@ void Reaper::Examine(const KeyPtr& key, const Bytes& stored, Found* found) {
   const WallMicros now = shard_->CorrectedWallTime();
   const ReapLimits old{shard_->config->reap_vclock_entries_max, now - shard_->config->reap_age_min.count(), now};
   const ReapLimits any{old.vclock_entries_max, std::numeric_limits<WallMicros>::max()};
+  if (object && !object->deleted() && std::ranges::any_of(object->siblings, &Sibling::tombstone))
+    OnTombstoneBesideValue(key->partition);
   if (by_content ? HasValue(stored) : !object || !IsWorthReaping(*object, any)) return;
   if (!by_content && !IsWorthReaping(*object, old)) return shard_->journal.List(*key, Reapable::kWhenOld);
   if (lead_of(key->key.type) != Lead::kThisSite) return KeepListed(*key, Reapable::kWhenOld);

@@ -29,6 +29,7 @@ class Reaper {
   Async<Status> LearnGenerations();
   // Call it once the shard serves. Needs a topology, as all below.
   void Start();
+
   // Whether rounds are possible: all members are up, and none joins or leaves.
   bool MayBegin() const;
   // Removes these items at all owners where they are the same. The first owner calls it. False: nothing was removed.
@@ -59,12 +60,19 @@ class Reaper {
   Async<Result<Duration>> Turn();
   Async<> ReapAll();
   bool Leads(PartitionId partition);
+  // For JournalState::listed_for. The second one holds for a partition whose lists have dropped an object that another
+  // allow_mult would show as deleted. Only such a partition is searched after a change of that property.
+  uint64_t Settings() const;
+  uint64_t SettingsWithAllowMult() const { return Settings() + allow_mult_ + (uint64_t{1} << 63); }
+  void OnTombstoneBesideValue(PartitionId partition);
   // Adds to the partition's reap lists what no write has added.
   Async<> CompleteLists(PartitionId partition);
+
   // False: some objects cannot be read.
-  Async<bool> ListStored(PartitionId partition);
+  Async<bool> ListStored(PartitionId partition, Span span);
   // Handles what is due in the list. An obstacle may persist, so the rest is then left to the next search.
   Async<> ReapListed(PartitionId partition, Reapable list);
+  Async<> RecountIfEmpty(PartitionId partition);
   // `keys` ascend. Lists those again that stay. False: there was an obstacle.
   Async<bool> ReapKeys(ReplicaRange tree, std::vector<KeyPtr> keys);
   struct Found {

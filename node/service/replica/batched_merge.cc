@@ -122,7 +122,9 @@ Async<Result<std::vector<Status>>> BulkLoad::Finish(std::function<bool()> may) {
     if (!still) co_return Fail(still.error());
     const Status admitted = shard_->generations.Admit(partition, oldest_);
     if (!admitted) co_return Fail(admitted.error());
-    Status written = co_await shard_->journal.End(partition);
+    StoredTypes types;
+    for (const KeyPtr& key : objects) types.insert(key->key.type);
+    Status written = co_await shard_->journal.End(partition, std::move(types));
     if (written && !may()) written = Fail(Errc::kNotOwner, "this node may no longer store the objects");
     if (written) written = co_await write_->Finish();
     shard_->journal.Begin(partition);

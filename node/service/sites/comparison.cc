@@ -4,7 +4,9 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/core/values/key_text.h"
+#include "node/service/antientropy/key_repair.h"
 #include "node/service/base/range_scan.h"
+#include "node/service/base/sorted_reads.h"
 
 namespace dynamo {
 namespace {
@@ -17,14 +19,15 @@ constexpr int kAttemptsForRefused = 2;
 // Takes the keys that it has read from the front of `keys`. A damaged object comes as an empty value.
 Async<Result<std::vector<KeyValue>>> ReadNextOf(LocalShard* shard, std::span<const Bytes>* keys) {
   const std::span<const Bytes> asked = keys->first(std::min(keys->size(), kComparedKeysAtOnce));
-  auto values = co_await shard->env.storage->GetMany(ColumnFamily::kObjects, std::vector(asked.begin(), asked.end()),
-                                                     shard->config->background_page_bytes);
+  auto values = co_await ReadSome(shard->env.storage, ColumnFamily::kObjects, std::vector(asked.begin(), asked.end()),
+                                  shard->config->background_page_bytes);
+  if (!values) co_return Fail(std::move(values.error()));
   std::vector<KeyValue> page;
-  for (size_t i = 0; i < values.size(); ++i) {
-    if (!values[i] && values[i].error().code != Errc::kCorrupt) co_return Fail(std::move(values[i].error()));
-    if (!values[i] || *values[i]) page.push_back({asked[i], values[i] ? std::move(**values[i]) : Bytes()});
+  for (size_t i = 0; i < values->size(); ++i) {
+    ReadValue& value = (*values)[i];
+    if (!value || *value) page.push_back({asked[i], value ? std::move(**value) : Bytes()});
   }
-  *keys = keys->subspan(values.size());
+  *keys = keys->subspan(values->size());
   co_return page;
 }
 
@@ -209,7 +212,6 @@ Async<Status> SiteComparison::Take(KeyValue stored, bool is_missing, SiteProof s
 
 // The changes that a large value lacks there are mostly on their way.
 Async<Status> SiteComparison::SendOffer() {
-  constexpr Duration kChangesArriveWithin = std::chrono::seconds(1);
   const Status done = co_await OfferOnce(/*again=*/true);
   if (!done || offered_.empty()) co_return done;
   co_await shard_->env.Sleep(kChangesArriveWithin);

@@ -72,6 +72,7 @@ void OwnershipCleanup::Forget(PartitionId partition) {
 void OwnershipCleanup::OnObjectWritten(const PlacedKey& key) {
   if (cleaning_ == key.partition) written_.insert(key.position);
   if (!HasNone(key.partition) && scanning_ != key.partition) return;
+  if (scanning_ == key.partition) scanned_types_.insert(key.key.type);
   if (!IsUnowned(key.partition, shard_->NOf(key.key))) return;
   Forget(key.partition);
 }
@@ -124,11 +125,18 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   const std::set<uint32_t> n_vals = NsInUse(shard_->topology());
   const auto owned = [&](uint32_t n_val) { return !IsUnowned(partition, n_val); };
   ReapGenerations& generations = shard_->generations;
+  const auto is_unowned = [&](const std::string& type) { return !owned(shard_->NOf({type, {}, {}})); };
+  // A partition that has moved away is scanned all the same, which is quick and frees its space.
+  if (std::ranges::any_of(n_vals, owned) && !std::ranges::all_of(n_vals, owned) &&
+      !shard_->journal.MayStore(partition, is_unowned))
+    scanned_.insert(partition);
   if (HasNone(partition) || std::ranges::all_of(n_vals, owned)) {
     generations.SetCleaning(partition, false);
     co_return true;
   }
   scanning_ = cleaning_ = partition;
+  scanned_types_.clear();
+  const uint64_t origin = shard_->journal.StateOf(partition).origin;
   written_.clear();
   const uint32_t partitions = shard_->topology().partitions;
   const KeyRange key_range = LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1);
@@ -165,7 +173,13 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   }
   cleaning_.reset();
   left->leaves += scan.unreadable();
-  if (scanning_ == partition && scan.unreadable() == 0) scanned_.insert(partition);
+  if (scanning_ == partition && scan.unreadable() == 0) {
+    scanned_.insert(partition);
+    // A bulk load names its types before it stores their objects.
+    const JournalState& state = shard_->journal.StateOf(partition);
+    if (origin != 0 && origin == state.origin && state.types != scanned_types_)
+      shard_->journal.Change(partition).types = scanned_types_;
+  }
   generations.SetCleaning(partition, left->objects > left_before);
   // Also if nothing was found: the last process may have ended before the space was free.
   if (left->objects == left_before && scan.unreadable() == 0) {
@@ -184,6 +198,7 @@ OwnershipCleanup::Page OwnershipCleanup::TakeUnowned(PartitionId partition, std:
     const uint32_t n_val = key ? shard_->NOf((*key)->key) : 0;
     if (key && !IsUnowned(partition, n_val)) {
       page.owned_bytes += BytesWithRecords(item);
+      scanned_types_.insert((*key)->key.type);
       continue;
     }
     scanning_.reset();

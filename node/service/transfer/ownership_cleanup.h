@@ -33,7 +33,7 @@ class OwnershipCleanup {
   void OnTopology();
 
   void OnObjectWritten(const PlacedKey& key);
-  // The partition was scanned, and no unowned object was stored in it since.
+  // A scan or the journal has shown that the partition has no unowned object, and none was stored in it since.
   bool HasNone(PartitionId partition) const { return scanned_.contains(partition); }
 
   // The number of unowned objects. nullopt: the scan under the present topology has not finished, or some leaves are
@@ -108,6 +108,7 @@ class OwnershipCleanup {
   std::set<NodeId> waits_for_;  // Owners that still lack some objects.
   std::set<PartitionId> scanned_;
   std::optional<PartitionId> scanning_;  // Being scanned, without an unowned object so far.
+  StoredTypes scanned_types_;  // Of the objects that this scan has met, and of those that were written meanwhile.
   // Objects of the partition being cleaned up that were written since they were read, perhaps.
   std::optional<PartitionId> cleaning_;
   std::set<Hash128> written_;

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import pathlib
 import re
 import shutil
@@ -127,6 +128,11 @@ class Cluster:
         for node in nodes:
             node.start()
         wait_until(lambda: all(node.is_ready() for node in nodes))
+
+    def processor_seconds(self) -> float:
+        """Of all nodes, since their starts."""
+        fields = [pathlib.Path(f"/proc/{node.pid}/stat").read_text().rpartition(") ")[2].split() for node in self.nodes]
+        return sum(int(each[11]) + int(each[12]) for each in fields) / os.sysconf("SC_CLK_TCK")
 
     def ctl(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([self._binaries / "dynamoctl", *arguments], capture_output=True, text=True)

@@ -77,11 +77,17 @@ TEST(Dynamoctl, StatusNamesTheNodeAndItsFullDisk) {
   EXPECT_NE(status.out.find("Disk     1.0 KiB of 4.0 KiB free, 2.0 KiB of data; this node REJECTS WRITES"),
             std::string::npos)
       << status.out;
-  answer("/topology", R"({"clusterID":"c","epoch":7,"partitions":8,"changeID":"join-x","moved":1,"toMove":4})");
+  answer("/topology", R"({"clusterID":"c","epoch":7,"partitions":8,"changeID":"join-x","moved":1,"toMove":4,)"
+                      R"("types":[{"name":"tables","policy":"consistent","nVal":3}]})");
   EXPECT_NE(Ctl({"status", "--admin", node.endpoint()}).out.find("Change   join-x: 1 of 4 partitions"),
             std::string::npos);
   EXPECT_LT(status.out.find("\ntwo "), status.out.find("\nzwei ")) << "sorted by name";
   EXPECT_NE(Ctl({"status", "-o", "json", "--admin", node.endpoint()}).out.find("\"disk\":{"), std::string::npos);
+  answer("/safety",
+         R"({"partitions":[{"partition":3,"nVal":3,"owners":3,"ready":1},{"partition":4,"nVal":3,"owners":3},)"
+         R"({"partition":5,"nVal":2,"owners":2,"ready":1},{"partition":7,"nVal":3,"owners":3,"ready":2}]})");
+  EXPECT_NE(Ctl({"status", "--admin", node.endpoint()}).out.find("Majority MISSING in 2 partitions (3-4)"),
+            std::string::npos);
 }
 
 TEST(Dynamoctl, NamesAnUnreachableNode) {

@@ -1,5 +1,7 @@
 #include "node/service/values/table/catalog.h"
 
+#include <set>
+
 #include "common/base/prefix.h"
 #include "node/protocol/protocol_versions.h"
 
@@ -32,12 +34,15 @@ Async<Result<TablePtr>> Catalog::Load(std::string name, TimePoint deadline) {
   co_return Remember(record, found->next_version - 1);
 }
 
+TablePtr Catalog::TableAt(Revision revision, Definition definition, consistent::Version version) const {
+  Bytes encoded = Encode(revision, definition.schema);
+  return std::make_shared<const Table>(std::move(definition), calls_->layout(), revision, version, std::move(encoded));
+}
+
 Result<TablePtr> Catalog::Remember(const Record& record, Revision revision) {
   Result<Definition> definition = Decode<Definition>(record.value);
   if (!definition) return Fail(std::move(definition.error()));
-  Bytes encoded = Encode(revision, definition->schema);
-  auto table = std::make_shared<const Table>(*std::move(definition), calls_->layout(), revision, record.version,
-                                             std::move(encoded));
+  TablePtr table = TableAt(revision, *std::move(definition), record.version);
   if (table->definition.state != State::kDeleting) cache_[table->definition.name] = table;
   return table;
 }
@@ -48,11 +53,37 @@ Async<Result<Duration>> Catalog::Turn() {
 }
 
 Async<Status> Catalog::Refresh(TimePoint deadline) {
-  constexpr size_t kBytesMax = 2u << 20;  // Further definitions are read when they are used.
   const Result<Records> head = co_await calls_->ReadRecord(calls_->layout().CatalogHead(), deadline);
   if (!head) co_return Fail(head.error());
   const consistent::Version changed = head->records.front().version;
   if (changed == refreshed_) co_return Status{};
+  std::vector<CatalogHead::Change> changes =
+      Decode<CatalogHead>(head->records.front().value).value_or(CatalogHead()).changes;
+  changes.erase(changes.begin(), std::ranges::find(changes, refreshed_, &CatalogHead::Change::before));
+  Status read = co_await (changes.empty() ? LoadAll(deadline)
+                                          : LoadChanged(std::move(changes), head->next_version - 1, deadline));
+  if (!read) co_return read;
+  std::erase_if(cache_, [changed](const auto& cached) { return cached.second->revision < changed; });
+  refreshed_ = changed;
+  co_return Status{};
+}
+
+Async<Status> Catalog::LoadChanged(std::vector<CatalogHead::Change> changes, Revision revision, TimePoint deadline) {
+  std::set<std::string> names;
+  for (CatalogHead::Change& change : changes) names.insert(std::move(change.table));
+  for (auto& [name, table] : cache_) {
+    const bool has_stayed = table->revision >= changes.front().before && !names.contains(name);
+    if (has_stayed && table->revision < revision) table = TableAt(revision, table->definition, table->version);
+  }
+  for (const std::string& name : names) {
+    Result<TablePtr> table = co_await Load(name, deadline);
+    if (!table && table.error().code != Errc::kNotFound) co_return Fail(std::move(table.error()));
+  }
+  co_return Status{};
+}
+
+Async<Status> Catalog::LoadAll(TimePoint deadline) {
+  constexpr size_t kBytesMax = 2u << 20;  // Further definitions are read when they are used.
   Range range = RangeWithPrefix(calls_->layout().DefinitionOf(""));
   for (size_t bytes = 0; bytes < kBytesMax; bytes += range.bytes_max) {
     const Result<Records> page = co_await calls_->ReadRecords(range, deadline);
@@ -63,8 +94,6 @@ Async<Status> Catalog::Refresh(TimePoint deadline) {
     if (!page->through) break;
     range.KeepAfter(*page->through);
   }
-  std::erase_if(cache_, [changed](const auto& cached) { return cached.second->revision < changed; });
-  refreshed_ = changed;
   co_return Status{};
 }
 
@@ -124,6 +153,7 @@ Async<Result<std::map<Bytes, Task>>> Catalog::Tasks(TimePoint deadline) {
 }
 
 Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDefinition swap, TimePoint deadline) {
+  if (calls_->AreAllUpgraded()) swap.begins_changes.emplace();
   consistent::Call call = CallOn({calls_->layout().CatalogHead(), calls_->layout().DefinitionOf(name)}, swap);
   const consistent::Reply reply = co_await calls_->Run(Until(deadline, std::move(call)));
   if (reply) cache_.erase(name);
@@ -164,6 +194,7 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     if (!room) co_return Fail(std::move(room.error()));
     consistent::Call attempt{call->group, {}, call->procedure, {}, mode, call->returns_values, call->range};
     attempt.deadline = mode == peer::GroupCall::LEADER_READ ? calls_->ShortlyBefore(deadline) : deadline;
+    attempt.is_part = call->is_part;
     attempt.keys.reserve(1 + call->keys.size());
     attempt.keys.push_back(table->layout.Fence(call->group.partition));
     attempt.keys.insert(attempt.keys.end(), call->keys.begin(), call->keys.end());

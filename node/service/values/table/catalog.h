@@ -48,6 +48,10 @@ class Catalog {
 
   Async<Result<Duration>> Turn();
   Async<Status> Refresh(TimePoint deadline);
+  // `changes`: all up to `revision` since the last refresh.
+  Async<Status> LoadChanged(std::vector<CatalogHead::Change> changes, Revision revision, TimePoint deadline);
+  Async<Status> LoadAll(TimePoint deadline);
+  TablePtr TableAt(Revision revision, Definition definition, consistent::Version version) const;
   bool IsCachedAfter(const Table& outdated) const;
   Result<TablePtr> Remember(const Record& record, Revision revision);
   // Of the calls that one fence refuses, only the first reads the catalog.

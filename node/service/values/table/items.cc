@@ -133,6 +133,7 @@ class PageReader {
       part.keys_max = static_cast<uint32_t>(std::min<uint64_t>(ItemsLeft(), consistent::kPageKeysMax));
       part.bytes_max = std::clamp(select.size_max, ValueRoom::kUncountedBytes, kSmallPageBytes);
       consistent::Call call = Until(deadline_, CallOnRange(std::move(part), select, ReadMode(request_.consistent)));
+      call.is_part = width > 1;
       argument_bytes += call.arguments.size();
       calls.push_back(ReadPastLocks<Selected>(catalog_, table_, std::move(call), select.index_id));
     }

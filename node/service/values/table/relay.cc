@@ -100,7 +100,7 @@ Async<Status> Relay::DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes
     }
   }
   const std::vector<consistent::Reply> replies =
-      co_await calls_->RunEach(std::move(calls), has_cursor_ ? std::optional(kParkedAfter) : std::nullopt);
+      co_await calls_->DeliverEach(std::move(calls), has_cursor_ ? std::optional(kParkedAfter) : std::nullopt);
   for (size_t i = 0; i < replies.size(); ++i) {
     if (!replies[i] && !has_cursor_) co_return Fail(replies[i].error());
     if (!replies[i]) advance.parkings.push_back({asked[i], std::move(of_targets[asked[i]])});

@@ -16,7 +16,7 @@ Async<Status> AddHeldAttempts(TableCalls* calls, std::map<PartitionId, Forget>* 
   const Layout layout = calls->layout();
   std::vector<consistent::Call> looks;
   for (PartitionId partition = 0; partition < layout.partitions(); ++partition)
-    looks.push_back(CallOn({layout.Fence(partition)}, Look(), peer::GroupCall::READ));
+    looks.emplace_back(CallOn({layout.Fence(partition)}, Look(), peer::GroupCall::READ)).is_part = true;
   const std::vector<consistent::Reply> fences = co_await calls->RunEach(std::move(looks));
   for (const consistent::Reply& fence : fences) {
     const Result<std::vector<Lock>> locks = fence.and_then(Decode<Records>).and_then(LocksIn);
@@ -30,17 +30,26 @@ Async<Status> AddHeldAttempts(TableCalls* calls, std::map<PartitionId, Forget>* 
   co_return Status{};
 }
 
+bool MayBeDue(const Record& record, WallMicros now) {
+  const TransactionStatus status = Decode<TransactionStatus>(record.value).value_or(TransactionStatus());
+  return !status.committed || status.request_hash == 0 || record.written_us + kTokenMicros <= now;
+}
+
 Async<Status> DeleteStatuses(TableCalls* calls) {
   constexpr uint32_t kStatusesOfAStep = 256;
   const Layout layout = calls->layout();
   std::map<PartitionId, Forget> forgets;
+  bool has_old = false;
   for (PartitionId partition = 0; partition < layout.partitions(); ++partition) {
     if (!calls->TermLed(partition)) continue;
     const Result<Records> first = co_await calls->ReadRecords(StatusesIn(layout, partition, 1), kNoDeadline);
     if (!first) co_return Fail(first.error());
-    if (!first->records.empty()) forgets[partition].before = first->next_version;
+    if (first->records.empty()) continue;
+    forgets[partition].before = first->next_version;
+    has_old |= MayBeDue(first->records.front(), calls->shard()->CorrectedWallTime());
   }
-  if (forgets.empty()) co_return Status{};
+  // The look at all partitions waits until a sample shows that it pays.
+  if (!has_old) co_return Status{};
   if (Status added = co_await AddHeldAttempts(calls, &forgets); !added) co_return added;
   for (auto& [partition, forget] : forgets) {
     std::ranges::sort(forget.held);

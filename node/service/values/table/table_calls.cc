@@ -44,14 +44,39 @@ Async<Status> TableCalls::RunAll(std::vector<consistent::Call> calls) {
   co_return Status{};
 }
 
-Async<std::vector<consistent::Reply>> TableCalls::RunEach(std::vector<consistent::Call> calls,
-                                                          std::optional<Duration> patience) {
+Async<std::vector<consistent::Reply>> TableCalls::RunEach(std::vector<consistent::Call> calls) {
   std::vector<consistent::Reply> replies(calls.size());
   TaskGroup running(shard_->env.scope);
   for (size_t i = 0; i < calls.size(); ++i) {
-    if (patience) calls[i].deadline = shard_->DeadlineAfter(*patience, calls[i].arguments.size());
     running.Spawn(RunInto(std::move(calls[i]), &replies[i]));
     co_await running.WaitBelow(kCallsAtOnce);
+  }
+  co_await running.WaitAll();
+  co_return replies;
+}
+
+Async<> TableCalls::DeliverInto(consistent::Call call, consistent::Reply* reply) {
+  *reply = co_await Run(std::move(call));
+  if (waiting_relays_.empty()) {
+    --deliveries_;
+  } else {
+    shard_->env.scope->Resume(waiting_relays_.front());
+    waiting_relays_.pop_front();
+  }
+}
+
+Async<std::vector<consistent::Reply>> TableCalls::DeliverEach(std::vector<consistent::Call> calls,
+                                                              std::optional<Duration> patience) {
+  std::vector<consistent::Reply> replies(calls.size());
+  TaskGroup running(shard_->env.scope);
+  for (size_t i = 0; i < calls.size(); ++i) {
+    if (deliveries_ < kDeliveriesAtOnce) {
+      ++deliveries_;
+    } else {
+      co_await shard_->env.scope->Suspend([this](Scope::Ticket ticket) { waiting_relays_.push_back(ticket); });
+    }
+    if (patience) calls[i].deadline = shard_->DeadlineAfter(*patience, calls[i].arguments.size());
+    running.Spawn(DeliverInto(std::move(calls[i]), &replies[i]));
   }
   co_await running.WaitAll();
   co_return replies;

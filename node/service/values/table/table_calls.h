@@ -1,6 +1,7 @@
 // Sends the calls of tables from this shard to the leader of any partition.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <vector>
 
@@ -79,9 +80,12 @@ class TableCalls {
 
   // As Groups::Run. The call of a job has no deadline, and gets a new one.
   Async<consistent::Reply> Run(consistent::Call call);
-  // Runs some at a time. The replies are in the order of the calls. `patience`: for each call, from its beginning.
-  Async<std::vector<consistent::Reply>> RunEach(std::vector<consistent::Call> calls,
-                                                std::optional<Duration> patience = {});
+  // Runs some at a time. The replies are in the order of the calls.
+  Async<std::vector<consistent::Reply>> RunEach(std::vector<consistent::Call> calls);
+  // The same for the relays, which take turns: together they could send so much that healthy targets seem late.
+  // `patience`: for each call, from its turn on.
+  Async<std::vector<consistent::Reply>> DeliverEach(std::vector<consistent::Call> calls,
+                                                    std::optional<Duration> patience);
   // The same without the replies. Returns one of the errors.
   Async<Status> RunAll(std::vector<consistent::Call> calls);
   // Repeats a call whose reply is Swept for each page of its range.
@@ -100,12 +104,17 @@ class TableCalls {
   static constexpr size_t kCallsAtOnce = 64;
 
  private:
-  // `reply` outlives the coroutine.
+  static constexpr size_t kDeliveriesAtOnce = 128;
+
+  // `reply` outlives these coroutines.
   Async<> RunInto(consistent::Call call, consistent::Reply* reply);
+  Async<> DeliverInto(consistent::Call call, consistent::Reply* reply);
 
   LocalShard* shard_;
   consistent::Groups* groups_;
   std::function<TableCalls*(ShardIndex)> of_shard_;
+  size_t deliveries_ = 0;
+  std::deque<Scope::Ticket> waiting_relays_;
   KeyLocks turns_{shard_->env.scope, shard_->config->key_waiters_max};
 };
 

@@ -34,7 +34,6 @@ struct Tables::Parts {
             "dynamo_table_parked_targets",
             "Number of queues in which changes wait for a partition of a global index or a stream.",
             {{"shard", std::to_string(shard->env.link->self())}})),
-
         expired(shard->env.metrics->counter("dynamo_table_items_expired_total",
                                             "Number of items that their TTL has deleted.")),
         delay(
@@ -51,7 +50,6 @@ struct Tables::Parts {
   size_t unpaid_sweep_bytes = 0;
 
   Gauge& parked;
-
   Counter& expired;
   Gauge &delay, &lock_age;  // Also without tables, because alerts use them.
   FailureLog relay_failures{LogLevel::kWarn, "table_index_waits"};
@@ -80,6 +78,10 @@ Tables::Tables(LocalShard* shard, consistent::Groups* groups)
   groups->AddProcedure(consistent::ProcedureId::kTable,
                        [this](const std::string& type, std::string_view arguments, consistent::View* view) {
                          return type == kTablesType ? RunAsLeader(arguments, view) : Fail(MalformedRecord());
+                       });
+  groups->AddProcedure(consistent::ProcedureId::kTableSize,
+                       [this](const std::string&, std::string_view question, consistent::View*) {
+                         return parts_->sizes.Answer(question);
                        });
 }
 

@@ -103,15 +103,29 @@ Async<Status> TaskRunner::AwaitOlderLocks(consistent::Reply raised) {
 
 // ---- Walks
 
+bool TaskRunner::IsBlocked(const Bytes& key, const Task& task) const {
+  const auto left = unfenced_.find(key);
+  const bool lacks_fences = !task.fenced && left != unfenced_.end() && !left->second.empty();
+  if (task.ends_with_fences())
+    return lacks_fences &&
+           !std::ranges::all_of(left->second, [this](PartitionId partition) { return calls_->HasMajority(partition); });
+  const auto walk = walks_.find(key);
+  if (walk == walks_.end() || (!task.fenced && !lacks_fences)) return false;
+  return walk->second.IsBlocked(lacks_fences ? left->second : std::set<PartitionId>());
+}
+
 Async<Result<Duration>> TaskRunner::WalkAll() {
+  constexpr Duration kBlockedTasksWait = std::chrono::seconds(1);
   const Result<Tasks> tasks = co_await catalog_->Tasks(kNoDeadline);
   if (!tasks) co_return Fail(tasks.error());
   tasks_metric_.Set(std::ssize(*tasks));
   std::erase_if(walks_, [&tasks](const auto& walk) { return !tasks->contains(walk.first); });
-  // A former leader may still change a task. And a new task does not wait long for this pause.
-  Duration pause = tasks->empty() ? Job::kUntilWoken : 4 * LeaderJob::kSoon;
+  Duration pause = tasks->empty() ? Job::kUntilWoken : kBlockedTasksWait;
   std::optional<Error> failure;
   for (const auto& [key, task] : *tasks) {
+    if (IsBlocked(key, task)) continue;
+    // A former leader may still change a task. And a new task does not wait long for this pause.
+    pause = std::min(pause, 4 * LeaderJob::kSoon);
     if (task.ends_with_fences() || !calls_->TermLed(kCatalogPartition)) continue;
     if (!task.fenced && !unfenced_.contains(key)) {
       fences_job_.Wake();

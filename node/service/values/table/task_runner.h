@@ -27,6 +27,8 @@ class TaskRunner {
   Async<std::map<PartitionId, Error>> RaiseIn(std::set<PartitionId> partitions, const Tasks* tasks);
   Async<Status> AwaitOlderLocks(consistent::Reply raised);
 
+  // The task only waits for other partitions, and so needs no call.
+  bool IsBlocked(const Bytes& key, const Task& task) const;
   Async<Result<Duration>> WalkAll();
   Async<Result<Duration>> WalkOne(Bytes key, Task task);
 

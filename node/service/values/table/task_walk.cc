@@ -20,9 +20,10 @@ TaskWalk::TaskWalk(Catalog* catalog, Task task) : catalog_(catalog), calls_(cata
 
 // A part of a backfill sends to all partitions, so a fixed number of parts would overload some clusters and leave
 // others idle.
-void TaskWalk::AdaptPartsAtOnce(size_t completed) {
+void TaskWalk::AdaptPartsAtOnce() {
   constexpr size_t kPartsOfAMember = 4, kPartsMax = 512;
   constexpr Duration kQueueingMax = std::chrono::milliseconds(40);
+  const size_t completed = std::exchange(completed_parts_, 0);
   const int64_t calls = std::exchange(answered_calls_, 0);
   if (calls == 0) return;
   const Duration mean = std::exchange(time_of_calls_, {}) / calls;
@@ -71,19 +72,25 @@ bool TaskWalk::WritePositions(Task* task) const {
   return differs;
 }
 
+bool TaskWalk::Works(PartitionId partition, const std::set<PartitionId>& unfenced) const {
+  return !unfenced.contains(partition) && calls_->HasMajority(partition);
+}
+
+bool TaskWalk::IsBlocked(const std::set<PartitionId>& unfenced) const {
+  return next_ == calls_->layout().partitions() && !parts_.empty() &&
+         std::ranges::none_of(parts_, [&](const auto& part) { return Works(part.first, unfenced); });
+}
+
 std::vector<PartitionId> TaskWalk::ChooseParts(const std::set<PartitionId>& unfenced) {
-  const auto works = [&](PartitionId partition) {
-    return !unfenced.contains(partition) && calls_->HasMajority(partition);
-  };
   size_t working = 0;
-  for (const auto& [partition, part] : parts_) working += works(partition) && !part.failed ? 1 : 0;
+  for (const auto& [partition, part] : parts_) working += Works(partition, unfenced) && !part.failed ? 1 : 0;
   for (; working < parts_at_once_ && next_ < calls_->layout().partitions(); ++next_) {
     parts_[next_].next_key = FirstKeyIn(task_.bucket, next_);
-    if (works(next_)) ++working;
+    if (Works(next_, unfenced)) ++working;
   }
   std::vector<PartitionId> due;
   for (const auto& [partition, part] : parts_) {
-    if (works(partition) && calls_->shard()->Now() >= part.try_at && due.size() < parts_at_once_)
+    if (Works(partition, unfenced) && calls_->shard()->Now() >= part.try_at && due.size() < parts_at_once_)
       due.push_back(partition);
   }
   return due;
@@ -95,20 +102,18 @@ Async<Result<Duration>> TaskWalk::Turn(TablePtr table, std::set<PartitionId> unf
   std::vector<Async<Result<bool>>> work;
   work.reserve(due.size());
   for (const PartitionId partition : due) work.push_back(Advance(table, partition, &parts_.at(partition)));
-  std::set<PartitionId> awaiting;
-  std::ranges::copy_if(due, std::inserter(awaiting, awaiting.end()),
-                       [this](PartitionId partition) { return parts_.at(partition).awaited.has_value(); });
+
   const std::vector<Result<bool>> results = co_await AwaitAll(shard->env.scope, std::move(work));
-  size_t completed = 0;
+
   for (size_t i = 0; i < due.size(); ++i) {
     Part& part = parts_.at(due[i]);
     part.failed = !results[i];
     if (results[i] == true) part.backoff.Reset();
-    if (results[i] == true && (awaiting.contains(due[i]) || !part.awaited)) ++completed;
+
     if (results[i] != true) part.try_at = shard->Now() + (part.failed ? kFailedPartWaits : part.backoff.Next());
     if (part.ended && !part.awaited) parts_.erase(due[i]);
   }
-  AdaptPartsAtOnce(completed);
+  AdaptPartsAtOnce();
   if (parts_.empty() && next_ == calls_->layout().partitions() && stage_ != Stage::kLastFeeds)
     BeginStage(stage_ == Stage::kFirstFeeds ? Stage::kSweeps : Stage::kLastFeeds);
   if (!results.empty() && std::ranges::none_of(results, [](const Result<bool>& result) { return result.has_value(); }))
@@ -122,11 +127,14 @@ Async<Result<Duration>> TaskWalk::Turn(TablePtr table, std::set<PartitionId> unf
 }
 
 Async<Result<bool>> TaskWalk::Advance(TablePtr table, PartitionId partition, Part* part) {
-  if (part->awaited) {
+  const bool awaits = part->awaited.has_value();
+  if (awaits) {
     const Result<bool> delivered = co_await LookAtFeed(partition, part);
+    if (delivered == true) ++completed_parts_;
     if (delivered != true || part->ended) co_return delivered;
   }
   Result<bool> swept = co_await SweepSome(std::move(table), partition, part);
+  if (swept && !awaits && !part->awaited) ++completed_parts_;
   // The leader gives way to its clients.
   co_return !swept && swept.error().code == Errc::kOverloaded ? false : swept;
 }

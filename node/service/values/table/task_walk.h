@@ -20,6 +20,8 @@ class TaskWalk {
   // the partitions whose fence is not known to be raised. An error: nothing was done.
   Async<Result<Duration>> Turn(TablePtr table, std::set<PartitionId> unfenced);
   bool done() const { return stage_ == Stage::kLastFeeds && parts_.empty(); }
+  // All that is left needs a fence or a majority that is missing.
+  bool IsBlocked(const std::set<PartitionId>& unfenced) const;
   // Returns whether that differs from what the task had.
   bool WritePositions(Task* task) const;
 
@@ -40,10 +42,10 @@ class TaskWalk {
     Backoff backoff{std::chrono::milliseconds(10), std::chrono::seconds(2)};
   };
 
-  // `completed`: the parts of the last turn whose work has reached its targets.
-  void AdaptPartsAtOnce(size_t completed);
+  void AdaptPartsAtOnce();
   void OnAnswered(TimePoint asked);
   void BeginStage(Stage stage);
+  bool Works(PartitionId partition, const std::set<PartitionId>& unfenced) const;
   // The parts that are due, with new ones.
   std::vector<PartitionId> ChooseParts(const std::set<PartitionId>& unfenced);
   // These return whether the part has got further. It outlives the calls.
@@ -62,6 +64,7 @@ class TaskWalk {
 
   size_t parts_at_once_ = kPartsMin;
   bool was_congested_ = false;
+  size_t completed_parts_ = 0;  // In this turn: their work has reached its targets.
   int64_t answered_calls_ = 0;  // In this turn.
   Duration time_of_calls_{0}, lowest_mean_ = std::chrono::hours(1);
 };

@@ -104,6 +104,15 @@ std::map<std::string, Cost> CostsWith(int stored_keys) {
     CrashNodes(cluster, {0, 1, 2});
     cluster.StartAll();
   });
+  costs["types of another N"] = CostOf(cluster, [&] {
+    for (const uint32_t n_val : {1, 2})
+      Must(CreateType(&cluster, {"copies" + std::to_string(n_val), {.n_val = n_val}}));
+  });
+  costs["allow_mult"] = CostOf(cluster, [&] {
+    BucketPropertiesChange change;
+    change.allow_mult = true;
+    Must(cluster.Await(cluster.node(0).service().requests(0).SetProperties("default", "empty", change)));
+  });
   costs["start"] = CostOf(cluster, [&] {
     CrashNodes(cluster, {1});
     cluster.StartAll();
@@ -121,6 +130,7 @@ TEST(StoreSize, TenTimesTheKeysCostNoMore) {
                cost.bytes_read, base.messages, cost.messages, base.heap_growth, cost.heap_growth);
     EXPECT_LE(2 * cost.bytes_read, 3 * base.bytes_read) << job;
     EXPECT_LE(2 * cost.messages, 3 * base.messages) << job;
+    EXPECT_TRUE(mallctl == nullptr || base.heap_growth > 0) << job;
     EXPECT_LE(2 * cost.heap_growth, 3 * std::max(base.heap_growth, kHeapNoise)) << job;
   }
   EXPECT_EQ(large.at("rest").bytes_read, 0u);

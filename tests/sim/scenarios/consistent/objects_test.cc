@@ -116,6 +116,27 @@ TEST(ConsistentObjects, CanBeDeletedFromFullDisksAndAreReaped) {
   EXPECT_THAT(cluster.Read(1, Seat(1)), IsEmpty());
 }
 
+TEST(ConsistentObjects, ReceiptOfAForgottenMemberIsReaped) {
+  SimClusterConfig config = ConsistentCluster::Config(4);
+  config.service.reap_interval = 10min;
+  config.service.anti_entropy_interval = 1min;
+  config.service.reap_age_min = 0s;
+  ConsistentCluster cluster(config);
+  const size_t outsider = cluster.WalkOf(Seat(1))[3];
+  Must(cluster.Put(outsider, Seat(1), "taken"));
+  const NodeId id = cluster.IdOf(outsider);
+  const auto name =
+      consistent::ReceiptName(id, PlaceOnRing(Seat(1), *cluster.NewestTopology())->partition, config.partitions);
+  const ObjectKey receipt{"seats", name.bucket, name.key};
+  const size_t owner = cluster.WalkOf(Seat(1))[0];
+  Must(cluster.Change(owner, cluster.Leaving({outsider})));
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.NewestTopology()->StatusOf(id) == MembershipStatus::kRemoved; }));
+  Must(cluster.Change(owner, ForgetMember{id}));
+  ASSERT_NE(cluster.StoredAt(owner, receipt), nullptr);
+  cluster.RunFor(35min);
+  EXPECT_EQ(cluster.StoredAt(owner, receipt), nullptr);
+}
+
 TEST(ConsistentObjects, OfManyGroupsAreSentOnlyWhenThereIsRoom) {
   constexpr size_t kKeys = 24, kValueBytes = 2u << 20;
   ConsistentCluster cluster(ConsistentCluster::Config(3));

@@ -33,6 +33,15 @@ TEST(Reaping, RemovesTombstonesFromAllOwners) {
   EXPECT_GE(cluster.Sample("dynamo_tombstones_reaped_total"), 120u);
 }
 
+TEST(Reaping, CountOfWaitingKeysReturnsToZero) {
+  TestCluster cluster(ReapingOften());
+  // As after a crash that follows the deletion of a list's page.
+  Journal& journal = ShardOf(cluster, 0, ShardOf(cluster, 0).context().ShardOf(0)).context().journal;
+  journal.Change(0).listed = 7;
+  cluster.RunFor(std::chrono::seconds(30));
+  EXPECT_EQ(journal.StateOf(0).listed, 0u);
+}
+
 TEST(Reaping, ReapedKeyCanBeWrittenAndDeletedAgain) {
   TestCluster cluster(ReapingOften());
   const std::vector<ObjectKey> keys = PutAndDelete(cluster, 10);

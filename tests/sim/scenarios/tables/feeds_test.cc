@@ -117,27 +117,23 @@ TEST(Feeds, WhatADeposedRelayParksIsDeliveredBeforeLaterChanges) {
                        });
 }
 
-TEST(Feeds, ATargetThatReturnsDuringWritesGetsAllChanges) {
-  FeedHoldsOnlyWithout({"delivered-past-queue"}, [](OrdersCluster& cluster, const Feed& feed) {
+// The queue takes several turns of the relay, and new changes arrive between them.
+TEST(Feeds, ATargetThatReturnsDuringWritesGetsItsWholeQueue) {
+  FeedHoldsOnlyWithout({"delivered-past-queue", "unparked-with-changes"}, [](OrdersCluster& cluster, const Feed& feed) {
+    int items = 0;
     cluster.Crash({feed.target});
-    for (int i = 0; i < 300; ++i) {
-      if (i == 20) cluster.StartAll();
-      cluster.Write(feed.Far(i));
+    while (items < 120) cluster.Write(feed.Far(items++, 390'000));
+    EXPECT_TRUE(cluster.RunUntil([&] { return !feed.StoredFence().parked.empty(); }));
+    cluster.StartAll();
+    while (items < 2000 && !feed.StoredFence().parked.empty()) {
+      cluster.Write(feed.Far(items++));
       cluster.RunFor(10ms);
     }
-    cluster.RunFor(20s);
-    return cluster.Scan(cluster.global()).size() == 300;
-  });
-}
-
-TEST(Feeds, AQueueOfSeveralPagesIsDeliveredWhole) {
-  FeedHoldsOnlyWithout({"unparked-with-changes"}, [](OrdersCluster& cluster, const Feed& feed) {
-    constexpr int kItems = 120;
-    cluster.Crash({feed.target});
-    for (int i = 0; i < kItems; ++i) cluster.Write(feed.Far(i, 390'000));
-    cluster.StartAll();
     cluster.RunFor(30s);
-    return feed.IsIndexed(feed.Far(kItems - 1)) && feed.StoredFence().parked.empty();
+    for (int i = 0; i < items; ++i) {
+      if (!feed.IsIndexed(feed.Far(i))) return false;
+    }
+    return feed.StoredFence().parked.empty();
   });
 }
 

@@ -14,7 +14,8 @@ namespace dynamo::sim {
 class OrdersCluster : public TestCluster {
  public:
   explicit OrdersCluster(std::string_view bug = kNoBug, size_t members = 3, uint32_t n_val = 3, size_t spares = 0)
-      : TestCluster(ConfigWith(bug, members, spares)) {
+      : OrdersCluster(ConfigWith(bug, members, spares), n_val) {}
+  OrdersCluster(const SimClusterConfig& config, uint32_t n_val) : TestCluster(config) {
     Must(CreateType(this, {kTablesType, {ConflictPolicy::kConsistent, n_val}}));
     table::Definition definition = table::Orders();
     definition.schema.indexes.push_back(table::ByTag());

@@ -203,6 +203,65 @@ TEST(Tables, SizeIsCountedOnceTheTableIsAMinuteOld) {
   }
 }
 
+SimClusterConfig WithManyPartitions() {
+  SimClusterConfig config = ConsistentCluster::Config(3);
+  config.partitions = 256;
+  return config;
+}
+
+uint64_t CallsSent(OrdersCluster& cluster) {
+  uint64_t calls = 0;
+  for (size_t node = 0; node < cluster.size(); ++node)
+    calls += ShardOf(cluster, node).context().metrics->forwards.value();
+  return calls;
+}
+
+TEST(Tables, SizeIsCountedOnceForAllNodes) {
+  OrdersCluster cluster(WithManyPartitions(), /*n_val=*/3);
+  cluster.Write(cluster.Order(0));
+  cluster.RunFor(61s);
+  const uint64_t before = CallsSent(cluster);
+  for (const uint64_t items : {0, 1}) {
+    for (cluster.at = 0; cluster.at < cluster.size(); ++cluster.at)
+      EXPECT_EQ(cluster.tables().SizeOf(cluster.orders, 0).items, items);
+    cluster.RunFor(10s);
+  }
+  // Other nodes lead two thirds of the partitions.
+  EXPECT_LT(CallsSent(cluster) - before, 256u);
+}
+
+TEST(Tables, ChangeOfTheCatalogCostsTheSameWithManyTables) {
+  OrdersCluster cluster;
+  int tables = 0;
+  const auto bytes_of_a_change = [&](int earlier_tables) {
+    const auto create = [&] {
+      table::Definition definition = table::Orders();
+      definition.name = "table" + std::to_string(++tables);
+      Must(cluster.On(cluster.tables().Create(definition, cluster.tables().NewDeadline())));
+    };
+    while (tables < earlier_tables) create();
+    cluster.RunFor(1min);
+    const uint64_t before = cluster.network().counts().bytes;
+    create();
+    cluster.RunFor(6s);
+    EXPECT_NE(ShardOf(cluster, 2).values().tables().Cached("table" + std::to_string(tables)), nullptr);
+    return cluster.network().counts().bytes - before;
+  };
+  const uint64_t with_few = bytes_of_a_change(30);
+  EXPECT_LT(bytes_of_a_change(300), 2 * with_few);
+  EXPECT_GT(ShardOf(cluster, 2).values().tables().Cached("orders")->revision, cluster.orders->revision + 300);
+}
+
+TEST(Tables, ScanAsksTheLeadersOfOneNodeTogether) {
+  OrdersCluster cluster(WithManyPartitions(), /*n_val=*/3);
+  cluster.Write(cluster.Order(0));
+  cluster.Scan();
+  cluster.RunFor(1min);
+  const uint64_t before = cluster.network().counts().messages;
+  EXPECT_THAT(cluster.Scan(), ::testing::SizeIs(1));
+  EXPECT_LT(cluster.network().counts().messages - before, 256u);
+}
+
 TEST(Tables, RestoreBuildsTheIndexesAgainAndRefusesANameInUse) {
   OrdersCluster cluster(kNoBug, 5);
   for (int i = 0; i < 20; ++i) cluster.Write(cluster.Order(i));

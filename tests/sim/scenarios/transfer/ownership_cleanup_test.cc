@@ -14,7 +14,7 @@ class UnownedTest : public testing::Test {
     cluster_.RunFor(10s);  // Until the first scans have ended.
   }
   static SimClusterConfig ConfigOf(uint32_t n_val) {
-    SimClusterConfig config = Nodes(4);
+    SimClusterConfig config = WithoutAntiEntropy(Nodes(4));
     config.n_val = n_val;
     return config;
   }
@@ -55,6 +55,24 @@ TEST_F(UnownedTest, SendsMissingObjectToOwnersThenDeletesIt) {
   EXPECT_EQ(cluster_.Sample("dynamo_strays_dropped_total"), 1u);
 }
 
+// The other types stay, so only the journal's knowledge of the stored types leads to a scan.
+TEST(Unowned, CopiesOfOneTypeGoWhenItsNShrinks) {
+  for (const std::string_view planted : {kNoBug, std::string_view("type-not-noted")}) {
+    SimClusterConfig config = Nodes(3);
+    config.planted = planted;
+    config.runs_other_releases = false;
+    TestCluster cluster(config);
+    Must(cluster.Put(0, kKey, "milk", {}, kByAll));
+    cluster.RunFor(2s);
+    cluster.Crash({0, 1, 2});
+    cluster.StartAll();
+    ASSERT_TRUE(cluster.AwaitWhole());
+    Must(cluster.Change(0, ChangeBucketType{kKey.type, 1}));
+    cluster.RunFor(60s);
+    EXPECT_EQ(cluster.Copies(kKey), planted == kNoBug ? 1u : 3u);
+  }
+}
+
 TEST_F(UnownedTest, MergesObjectWithThoseOfTheOwners) {
   Must(cluster_.Put(walk_[0], kKey, "newer"));
   Plant(kKey, ObjectOf("unowned"));
@@ -92,6 +110,11 @@ TEST_F(UnownedTest, ReleasesTheSpaceOfObjectsAndElementsOnceAllAreDeleted) {
 TEST_F(UnownedTest, TellsTheStorageHowMuchOfAPartitionIsStillOwned) {
   const std::string value(1000, 'v');
   Must(cluster_.Put(walk_[0], kKey, value));
+  // As on a volume of release 0.2.0.
+  ShardOf(cluster_, walk_[1])
+      .context()
+      .journal.Change(PlaceOnRing(kKey, *cluster_.NewestTopology())->partition)
+      .types.reset();
   Scan();  // With N=1 the second owner has no keys of the new type.
   EXPECT_GT(ReleasedAt(cluster_, walk_[1], ColumnFamily::kObjects, kKey), value.size());
 }

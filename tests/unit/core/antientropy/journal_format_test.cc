@@ -24,6 +24,7 @@ TEST(JournalFormat, AStateKeepsAllItsFields) {
   JournalState state{1, 2, {3, 4}, 5, 6, 7, {{NodeId{8}, {{9, 10}, {}, {"type"}}}}, 11, 12, 13, 14, 15};
   state.cursors[NodeId{8}].owed.Add({16, UINT64_MAX});
   state.site_cursors[{"eu", "type"}] = {{17, 18}, 19, 20, 21};
+  state.types = {"default", "redis"};
   const Bytes encoded = EncodeJournalState(state);
   EXPECT_EQ(DecodeJournalState(encoded).value(), state);
   for (size_t i = 0; i < encoded.size(); ++i) EXPECT_FALSE(DecodeJournalState(std::string_view(encoded).substr(0, i)));
