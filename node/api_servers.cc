@@ -7,7 +7,6 @@
 #include "common/kube/kube_config.h"
 #include "node/api/http/http_server.h"
 #include "node/api/redis/redis_api.h"
-#include "node/api/riak/http/http_auth.h"
 #include "node/api/riak/pb/pb_api.h"
 
 namespace dynamo {
@@ -16,20 +15,11 @@ namespace {
 constexpr size_t kAdminBytesMax = 1u << 20;  // Maximum size of a request: lists of partitions and members.
 
 Async<> ServeRiakHttp(ClientApis* apis, std::shared_ptr<Connection> connection) {
+  const auto http = std::make_shared<HttpApi>(apis->env);
   return ServeHttp(
       connection, apis->env.limits,
-      [apis, connection](HttpRequest request) { return apis->http.AnswerOn(connection, std::move(request)); },
-      apis->env.tls, [apis, connection](const HttpRequest& head) { return apis->http.Authorize(connection, head); });
-}
-
-Async<HttpResponse> ReadTablesForConsole(ClientApis* apis, std::shared_ptr<Connection> connection,
-                                         HttpRequest request) {
-  std::shared_ptr<const User> user;
-  if (apis->env.auth != nullptr) {
-    user = UserOfLogin(*apis->env.auth, *connection->http_login());
-    if (user == nullptr) co_return TextResponse(HttpStatus::forbidden, "the user was removed");
-  }
-  co_return co_await apis->dynamodb.AnswerConsole(std::move(request), std::move(user));
+      [http, connection](HttpRequest request) { return http->AnswerOn(connection, std::move(request)); }, apis->env.tls,
+      [http, connection](const HttpRequest& head) { return http->Authorize(connection, head); });
 }
 
 constexpr ClientProtocol kClientProtocols[] = {
@@ -57,26 +47,26 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
   if (admin.handler == nullptr) return;
   const auto pod = kube::InClusterConfig();
   admin_ = std::make_unique<AdminApi>(AdminApi::Sources{
-      admin.handler, admin.backups, apis_.env.metrics, admin.disk, admin.history, admin.cores, &apis_.http,
+      admin.handler, admin.backups, apis_.env.metrics, admin.disk, admin.history, admin.cores, apis_.env.auth,
       /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr, pod ? pod->default_namespace : "",
-      std::bind_front(&DynamodbApi::Describe, &apis_.dynamodb), std::bind_front(ReadTablesForConsole, &apis_),
-      admin.sites});
+      std::bind_front(&DynamodbApi::Describe, &apis_.dynamodb),
+      std::bind_front(&DynamodbApi::AnswerConsole, &apis_.dynamodb), admin.sites, admin.usage, admin.addresses});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   ApiLimits limits = apis_.env.limits;
   limits.object_bytes_max = limits.object_bytes_of_setting = kAdminBytesMax;
   limits.transfer_memory = admin.transfer_memory;
-  admin_connections_ = MakeConnections(&limiters->admin, limits, shard, executor,
-                                       [this, admin, limits](std::shared_ptr<Connection> connection) {
-                                         return ServeHttp(
-                                             connection, limits,
-                                             [this, connection, auth = admin.auth](HttpRequest request) {
-                                               return admin_->AnswerOn(connection, auth, std::move(request));
-                                             },
-                                             admin.tls,
-                                             [connection, auth = admin.auth](const HttpRequest& head) {
-                                               return AdminApi::Authorize(connection, auth, head);
-                                             });
-                                       });
+  admin_connections_ = MakeConnections(
+      &limiters->admin, limits, shard, executor, [this, admin, limits](std::shared_ptr<Connection> connection) {
+        return ServeHttp(
+            connection, limits,
+            [this, connection, auth = admin.auth, clients = std::make_shared<HttpApi>(apis_.env)](HttpRequest request) {
+              return admin_->AnswerOn(connection, auth, clients.get(), std::move(request));
+            },
+            admin.tls,
+            [connection, auth = admin.auth](const HttpRequest& head) {
+              return AdminApi::Authorize(connection, auth, head);
+            });
+      });
 }
 
 std::unique_ptr<ConnectionSet> ApiServers::MakeConnections(ConnectionLimiter* limiter, ApiLimits limits,

@@ -3,8 +3,10 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "node/api/admin/admin_api.h"
@@ -23,7 +25,7 @@ namespace dynamo {
 // What the connections of one shard share.
 struct ClientApis {
   ApiEnv env;
-  HttpApi http{env};
+
   RedisShard redis{env.metrics, env.clock->Now()};
   DynamodbApi dynamodb{&env};
 };
@@ -59,6 +61,8 @@ class ApiServers {
     uint32_t cores = 1;  // That the node may use.
     SiteHandler* sites = nullptr;
     BodyBudget* transfer_memory = nullptr;
+    usage::NodeUsage* usage = nullptr;
+    std::map<std::string, std::string> addresses = {};  // As in AdminApi::Sources.
   };
   // `limiters` outlives this.
   ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* limiters, Admin admin);

@@ -64,6 +64,7 @@ struct NodeConfig {
   uint64_t sst_file_bytes = 64u << 20;
   Duration sync_interval{1'000'000};   // For writes acknowledged before their sync.
   Duration drain_timeout{20'000'000};  // For requests in progress at SIGTERM.
+  Duration slow_request{100'000};      // 0: no request is kept as slow.
   LogLevel log_level = LogLevel::kInfo;
 
   // Node fills in `self` from the settings above.

@@ -44,6 +44,10 @@ std::vector<Setting> NodeSettings() {
              "capacity 1. Read only when the node joins a cluster",
              1, 1'000'000),
       Common("log-level", DYNAMO_FIELD(log_level), "Lowest level of messages to log: debug, info, warn or error"),
+      Advanced(
+          "slow-request-ms", DYNAMO_FIELD(slow_request),
+          "Latency from which dynamoctl top and the console list a request as slow, in milliseconds; 0: none is listed",
+          0, kMostMs),
       Advanced("drain-timeout-ms", DYNAMO_FIELD(drain_timeout),
                "Maximum time to finish requests in progress after SIGTERM, in milliseconds", 0, kMostMs),
   };

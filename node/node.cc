@@ -221,6 +221,14 @@ NodeInfo Node::Self() const {
   return self;
 }
 
+std::map<std::string, std::string> Node::ClientAddresses() const {
+  std::map<std::string, std::string> addresses;
+  for (const auto& [protocol, listener] : client_listeners_)
+    addresses.emplace(ClientProtocols()[protocol].name,
+                      ToString(HostPort{config_.advertise_address, listener->port()}));
+  return addresses;
+}
+
 std::vector<ShardLoop*> Node::Loops() const {
   std::vector<ShardLoop*> loops;
   loops.reserve(shards_.size());
@@ -259,6 +267,7 @@ void Node::MakeService() {
   if (site_listener_) service.site_name = security_->site()->context()->site();
 
   service_ = std::make_unique<NodeService>(std::move(service), std::move(envs), seeds_.get());
+  usage_ = std::make_unique<usage::NodeUsage>(&first.clock(), config_.name);
   api_servers_.reserve(shards_.size());
   for (ShardIndex i = 0; i < shards_.size(); ++i) {
     ApiEnv env = ApiEnvOf(config_, sizing, &service_->requests(i), &shards_[i]->random(), &metrics_);
@@ -276,6 +285,7 @@ void Node::MakeService() {
     env.scope = &shards_[i]->scope();
     env.clock = &shards_[i]->clock();
     env.request_stats = &request_stats_;
+    env.meter = usage_->AddMeter(env.clock, config_.slow_request);
     const ApiServers::Admin admin{i == 0 ? &service_->admin() : nullptr,
                                   i == 0 ? &service_->backups() : nullptr,
                                   security_->admin(),
@@ -284,7 +294,9 @@ void Node::MakeService() {
                                   &statistics_history_,
                                   UsableCores(),
                                   &service_->sites(),
-                                  &memory_->admin_transfers};
+                                  &memory_->admin_transfers,
+                                  usage_.get(),
+                                  ClientAddresses()};
     api_servers_.push_back(std::make_unique<ApiServers>(i, shards_[i]->loop().executor(), env, limiters_.get(), admin));
   }
 }
@@ -303,6 +315,7 @@ Status Node::StartService() {
     PollMetrics();
     Job::Every(scope, clock, config_.tls_reload_interval, [this] { security_->Reload(); });
     Job::Every(scope, clock, RequestStats::kSampleInterval, [this] { request_stats_.Sample(); });
+    Job::Every(scope, clock, usage::NodeUsage::kTick, [this] { usage_->Tick(); });
     Job::Every(scope, clock, StatisticsHistory::kInterval,
                [this, clock] { statistics_history_.Record(clock->WallNow(), ProcessorMicros()); });
   });

@@ -77,6 +77,7 @@ class Node {
   void StopThreads();
   void TakeApart();
   NodeInfo Self() const;
+  std::map<std::string, std::string> ClientAddresses() const;
   std::vector<ShardLoop*> Loops() const;
 
   NodeConfig config_;
@@ -104,6 +105,7 @@ class Node {
   std::map<size_t, std::unique_ptr<Listener>> client_listeners_;  // By their row in ClientProtocols().
   std::unique_ptr<Seeds> seeds_;
   std::unique_ptr<NodeService> service_;
+  std::unique_ptr<usage::NodeUsage> usage_;
   std::vector<std::unique_ptr<ApiServers>> api_servers_;
   bool running_ = false;  // Whether the shard threads run.
 };

@@ -79,6 +79,11 @@ Result<Sites> Client::GetSites() { return Ask("GET", "/sites").and_then(FromJson
 Result<Disk> Client::GetDisk() { return Ask("GET", "/disk").and_then(FromJson<Disk>); }
 Result<std::string> Client::GetTables(const std::string& name) { return Ask("GET", "/tables/" + PercentEncode(name)); }
 
+Result<Usage> Client::GetUsage(const std::string& table, bool as_user) {
+  return Ask("GET", fmt::format("{}/usage?table={}", as_user ? "/client" : "", PercentEncode(table)))
+      .and_then(FromJson<Usage>);
+}
+
 Result<std::string> Client::GetMetrics() { return Ask("GET", "/metrics"); }
 
 Result<Location> Client::Locate(const std::string& type, const std::string& bucket, const std::string& key) {

@@ -12,6 +12,7 @@
 #include "common/admin/json.h"
 #include "common/admin/sites.h"
 #include "common/admin/types.h"
+#include "common/admin/usage.h"
 #include "common/base/result.h"
 
 namespace dynamo::admin {
@@ -65,6 +66,8 @@ class Client {
   Result<Plan> GetPlan(const MemberOperation& staged);
   // The JSON of one table, or for an empty name that of the list.
   Result<std::string> GetTables(const std::string& name);
+  // `table`: only that one; empty: all. `as_user`: with the keys that the endpoint's user may see.
+  Result<Usage> GetUsage(const std::string& table, bool as_user);
   // The text of /metrics.
   Result<std::string> GetMetrics();
 

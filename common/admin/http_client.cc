@@ -30,13 +30,19 @@ using Parser = beast::http::response_parser<beast::http::string_body>;
 constexpr milliseconds kListingSilenceMax = std::chrono::minutes(10);
 constexpr uint32_t kHeaderBytesMax = 8u << 20;
 
+// The lines of the header.
 Result<std::string> AuthorizationOf(const Credentials& with) {
-  if (!with.token_file.empty())
-    return ReadToken(with.token_file).map([](const auto& token) { return "Bearer " + token; });
-  if (with.user.empty()) return "";
+  std::string lines;
+  if (!with.token_file.empty()) {
+    const auto token = ReadToken(with.token_file);
+    if (!token) return Fail(token.error());
+    lines = fmt::format("Authorization: Bearer {}\r\n", *token);
+  }
+  if (with.user.empty() || (!lines.empty() && !with.user_is_for_client_path)) return lines;
   const auto password = ReadPassword(with.password_file);
   if (!password) return Fail(password.error());
-  return "Basic " + Base64Encode(with.user + ":" + *password);
+  return fmt::format("{}{}Authorization: Basic {}\r\n", lines, with.user_is_for_client_path ? "Client-" : "",
+                     Base64Encode(with.user + ":" + *password));
 }
 
 }  // namespace
@@ -88,7 +94,7 @@ struct HttpClient::State {
   std::string HeadOf(const http::Request& request) const {
     std::string head =
         fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n", request.method, request.target, connection->server().authority());
-    if (!authorization.empty()) head += fmt::format("Authorization: {}\r\n", authorization);
+    head += authorization;
     for (const auto& [name, value] : request.headers) head += fmt::format("{}: {}\r\n", name, value);
     if (!request.body.empty() || request.method == "PUT" || request.method == "POST") {
       head += fmt::format("Content-Length: {}\r\n", request.body.size());

@@ -21,6 +21,7 @@ struct Credentials {
   std::string certificate_file, key_file;  // Client certificate.
   std::string token_file;                  // Bearer token.
   std::string user, password_file;         // Basic authentication; the password is the first line of the file.
+  bool user_is_for_client_path = false;    // At an admin port: the user is sent beside the token, for /client/.
 };
 
 // Address of a node's port ("HOST:PORT", "http://..." or "https://...") and the credentials for it.

@@ -19,6 +19,9 @@ namespace dynamo {
 
 class ClientAuth;
 class RequestStats;
+namespace usage {
+class Meter;
+}
 namespace table {
 class TableHandler;
 }
@@ -43,6 +46,7 @@ struct ApiEnv {
   table::TableHandler* tables = nullptr;           // Needed for the DynamoDB API, with `scope`, `clock` and `redis`.
   std::vector<std::string> dynamodb_origins = {};  // Whose pages may use that API.
   bool volumes_encrypted = false;
+  usage::Meter* meter = nullptr;  // Needed for the DynamoDB API. nullptr: requests are not counted.
 };
 
 }  // namespace dynamo

@@ -20,21 +20,14 @@ import unittest
 from typing import Any
 
 from harness.dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, attribute_definitions, key_schema, stream_of, with_stream
-from harness.dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, user
+from harness.dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, signing_client, user
 from harness.nodes import ADMIN_PORT, Cluster, wait_until
 
 ADDRESSES = [f"127.0.72.{number}" for number in range(1, 4)]
 
 
 def signed_by(name: str, secret: str = SECRET, host: str = ADDRESSES[0], other_body: bytes | None = None) -> TableClient:
-    from botocore import auth, awsrequest, credentials
-
-    def sign(headers: dict[str, str], body: bytes) -> dict[str, str]:
-        request = awsrequest.AWSRequest("POST", f"http://{host}:{DYNAMODB_PORT}/", headers, other_body or body)
-        auth.SigV4Auth(credentials.Credentials(name, secret), "dynamodb", "eu-west-1").add_auth(request)
-        return dict(request.headers)
-
-    return TableClient(host, sign)
+    return signing_client(host, name, secret, other_body)
 
 
 def key(number: int = 0) -> Json:

@@ -2,14 +2,14 @@
 //
 // Their arguments: the directory of dynamo-node and dynamoctl, one for screenshots, and the one with node_modules.
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { kProxyAddress } from './nginx.js';
 import { serve } from './simulated.js';
 
 export const [binaries, shots, modules] = process.argv.slice(2);
-export const require = createRequire(`${modules}/`);
+const require = createRequire(`${modules}/`);
 export const kWide = { width: 1360, height: 860 };
 export const kPhone = { width: 390, height: 844 };
 let browser;
@@ -54,6 +54,17 @@ export async function shootLightAndDark(from, name) {
     await from.emulateMedia({ colorScheme });
     await shoot(from, `${name}-${colorScheme}`);
   }
+}
+
+/** The page's context must bypass its content security policy. */
+export async function assertAccessible(page, what) {
+  await page.evaluate(readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8'));
+  const { violations } = await page.evaluate(() => globalThis.axe.run());
+  const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
+  assert.deepEqual(
+    serious.map(({ id, nodes }) => [what, id, nodes[0].html, nodes[0].failureSummary]),
+    [],
+  );
 }
 
 export async function startBrowser() {

@@ -9,11 +9,11 @@ import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
+  assertAccessible,
   binaries,
   newContext,
   open,
   programCalled,
-  require,
   see,
   shoot,
   shootLightAndDark,
@@ -24,7 +24,6 @@ import {
 import { Cluster, until } from './cluster.js';
 import { kProxyAddress, kProxyUser, startNginx } from './nginx.js';
 
-const axe = readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8');
 const cluster = new Cluster(binaries);
 // Partitions move one after the other, so that one can watch.
 const kSlowly = ['--transfer-bytes-per-second', '131072', '--transfer-max-concurrent', '1'];
@@ -594,30 +593,6 @@ test('shows the consistent databases of Redis', async () => {
   await see(page, /leads in term \d+/);
 });
 
-test('pages through the items of a table', async () => {
-  const call = async (operation, request) => {
-    const url = Object.assign(new URL(cluster.store(1, '/')), { port: 8000 });
-    const headers = { 'X-Amz-Target': `DynamoDB_20120810.${operation}` };
-    const body = JSON.stringify({ TableName: 'orders', ...request });
-    const response = await fetch(url, { method: 'POST', headers, body });
-    assert(response.ok, await response.text());
-  };
-  await call('CreateTable', {
-    BillingMode: 'PAY_PER_REQUEST',
-    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'N' }],
-  });
-  const digits = '1234567890'.repeat(3);
-  for (let i = 0; i < 26; i++) await call('PutItem', { Item: { id: { N: digits + i }, note: { S: '<b>é</b>' } } });
-  await page.goto(`${kPrefixed}#tables`);
-  await page.getByRole('link', { name: 'orders' }).click();
-  await see(page, digits);
-  await shootLightAndDark(page, 'table');
-  await page.getByRole('button', { name: 'Next items' }).click();
-  await until('the last item is shown', async () => (await page.locator('.items tbody tr').count()) === 1);
-  await see(page, '"<b>é</b>"');
-});
-
 test('plans a join, and shows partitions that move', async () => {
   await Promise.all(Array.from({ length: 100 }, (_, i) => write((i % 3) + 1, `large${i}`, 'x'.repeat(8000))));
   await cluster.start(6);
@@ -781,19 +756,21 @@ test('axe finds no serious fault, and the page is light', async () => {
       );
   });
   const { nodeID } = await (await fetch(cluster.admin(1, '/members'))).json();
-  const views = ['overview', `member/${nodeID}`, 'ring', 'keys/siblings/carts/ann-prefix', 'jobs', 'manual/monitoring'];
+  const views = [
+    'overview',
+    `member/${nodeID}`,
+    'ring',
+    'keys/siblings/carts/ann-prefix',
+    'usage',
+    'jobs',
+    'manual/monitoring',
+  ];
   for (const colorScheme of ['light', 'dark']) {
     await checked.emulateMedia({ colorScheme });
     for (const view of views) {
       await checked.goto(cluster.admin(1, `/console#${view}`));
       await checked.locator('main h1').first().waitFor();
-      await checked.evaluate(axe);
-      const { violations } = await checked.evaluate(() => globalThis.axe.run());
-      const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
-      assert.deepEqual(
-        serious.map(({ id, nodes }) => [view, colorScheme, id, nodes[0].html, nodes[0].failureSummary]),
-        [],
-      );
+      await assertAccessible(checked, `${view}, ${colorScheme}`);
     }
     if (colorScheme === 'light') {
       const bytes = (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);

@@ -37,6 +37,7 @@ PAGES = {
     "docs/clients.md": "./quickstart",
     "docs/redis.md": "./quickstart",
     "docs/dynamodb.md": "./quickstart",
+    "docs/usage.md": "./quickstart",
     "docs/dynamodb-transactions.md": "./quickstart",
     "docs/moving-data.md": "./quickstart",
     "docs/configuration.md": "./quickstart",

@@ -53,7 +53,7 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "node/adapter": _ADAPTER_USES,
     **_rows("node/adapter", _ADAPTER_USES, "loop", "backup host tcp", "rocksdb"),
     "node/api": ("node/api/net",) + _API_USES,
-    **_rows("node/api", ("node/api/api_env.h",) + _API_USES, "net", "auth http", "dynamodb redis riak", "admin"),
+    **_rows("node/api", ("node/api/api_env.h",) + _API_USES, "net", "auth http usage", "dynamodb redis riak", "admin"),
     "node": ("node", "common"),  # main.cc, node.cc and config.cc connect everything.
     # The operator's decisions need no network; its actions need both clients.
     "operator/certificates": ("operator/certificates", "common/tls") + _BASE,

@@ -125,6 +125,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   AddPasswordCommand(app, &settings, &chosen);
   AddRepairCommand(app, &settings, &chosen);
   AddTableCommands(app, &settings, &chosen);
+  AddTopCommand(app, &settings, &chosen);
   AddTypeCommands(app, &settings, &chosen);
   AddSiteCommands(app, &settings, &chosen);
   AddConfirmations(app);

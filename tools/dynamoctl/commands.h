@@ -35,6 +35,7 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddPasswordCommand(CLI::App& app, const Settings* settings, Chosen* chosen);  // hash-password
 void AddTableCommands(CLI::App& app, const Settings* settings, Chosen* chosen);    // table, access-key
+void AddTopCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddRepairCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddSiteCommands(CLI::App& app, const Settings* settings, Chosen* chosen);  // After those of types.

@@ -310,6 +310,7 @@ spec:
                     config: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "File with settings.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; write the settings of the file into spec.config"}]}
                     # Other settings, for tools that know only declared fields. tests/manual/settings.py writes them.
                     log-level: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    slow-request-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     drain-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     redis-port: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
                     redis-cluster-host: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}

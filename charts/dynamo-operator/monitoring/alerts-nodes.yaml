@@ -30,6 +30,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.namespace }}/{{ $labels.pod }} rejects requests because too many are in flight'
+      - alert: DynamoTableThrottled
+        expr: |
+          sum by (namespace, cluster, table) (rate(dynamo_table_refusals_total[5m]))
+            / sum by (namespace, cluster, table) (rate(dynamo_table_latency_seconds_count[5m])) > 0.01
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the requests to the table {{ $labels.table }} of {{ $labels.namespace }}/{{ $labels.cluster }} are refused'
       - alert: DynamoStorageFailed
         expr: max by (namespace, cluster, pod) (dynamo_storage_failed) > 0
         labels: {severity: critical}

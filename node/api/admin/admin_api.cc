@@ -20,6 +20,7 @@
 #include "node/api/admin/admin_sites.h"
 #include "node/api/admin/console_files.h"
 #include "node/api/http/csrf_check.h"
+#include "node/api/riak/http/http_auth.h"
 #include "node/core/redis/key_name.h"
 
 namespace dynamo {
@@ -43,6 +44,10 @@ constexpr std::string_view kNodesPath = "/nodes/";
 constexpr std::string_view kTablesPath = "/tables/";
 constexpr std::string_view kClientPath = "/client/";
 constexpr std::string_view kByNamePath = "/by-name/";
+constexpr std::string_view kUsagePath = "/usage";
+// Asks a member for its usage::Report, with the name of a table as the body. It has no slash, and so /nodes/ of no
+// release can name it.
+constexpr char kReportTarget[] = "usage-report";
 constexpr char kUserHeader[] = "Client-Authorization";
 constexpr std::string_view kCreate = "create";
 constexpr std::string_view kCreateType = "create-bucket-type";
@@ -93,8 +98,10 @@ Status CheckNamedJobRuns(const BackupHandler& backups, const std::string& body) 
               fmt::format("operation {} is not running here, so nothing was cancelled", wanted->operation_id));
 }
 
+std::string_view PathIn(std::string_view target) { return target.substr(0, target.find('?')); }
+
 bool IsCostlyOpenPage(std::string_view target) {
-  const std::string_view path = target.substr(0, target.find('?'));
+  const std::string_view path = PathIn(target);
   return path == "/metrics" || IsConsolePath(path);
 }
 
@@ -146,14 +153,15 @@ Async<std::optional<HttpResponse>> AdminApi::Authorize(std::shared_ptr<Connectio
   co_return refusal;
 }
 
-Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpRequest request) {
+Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpApi* clients,
+                                     HttpRequest request) {
   const bool for_client = std::string_view(request.target()).starts_with(kClientPath);
   if (for_client || !ReadsOnly(request.method())) {
     const bool open = auth == nullptr || auth->IsOpen();
     if (auto refusal = RefuseCrossSiteRequest(request, open, for_client)) co_return std::move(*refusal);
   }
-  if (for_client && sources_.clients != nullptr) {
-    co_return co_await AnswerClient(std::move(connection), std::move(request));
+  if (for_client && clients != nullptr) {
+    co_return co_await AnswerClient(std::move(connection), clients, std::move(request));
   }
   if (IsCostlyOpenPage(request.target())) co_await open_pages_.AwaitTurn(connection->stream().get_executor());
   HttpResponse response = co_await Answer(std::move(request));
@@ -163,19 +171,25 @@ Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, Adm
   co_return response;
 }
 
-Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection, HttpRequest request) {
+Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection, HttpApi* clients,
+                                         HttpRequest request) {
   HttpAnswer answer = HttpResponse();
   if (const Status valid = AsForHttpPort(&request); !valid) {
     answer = ErrorResponse(valid.error());
-  } else if (auto refusal = co_await sources_.clients->Authorize(connection, request, HttpPort::kAdmin)) {
+  } else if (auto refusal = co_await clients->Authorize(connection, request, HttpPort::kAdmin)) {
     answer = std::move(*refusal);
     if (request.count(kConsoleHeader) > 0) AskConsoleToSignIn("user", &answer.response);
     // Otherwise browsers would ask for a password themselves, and send it as the administrator's.
     answer.response.erase(beast_http::field::www_authenticate);
-  } else if (request.target() == "/dynamodb" && sources_.read_tables) {
-    answer = co_await sources_.read_tables(std::move(connection), std::move(request));
+  } else if (const std::string_view path = PathIn(request.target()); path != "/dynamodb" && path != kUsagePath) {
+    answer = co_await clients->Answer(std::move(request));
+  } else if (auto user = sources_.users != nullptr ? UserOfLogin(*sources_.users, *connection->http_login()) : nullptr;
+             sources_.users != nullptr && user == nullptr) {
+    answer = TextResponse(HttpStatus::forbidden, "the user was removed");
+  } else if (path == kUsagePath) {
+    answer = co_await Usage(ParseTarget(request.target()), std::move(user));
   } else {
-    answer = co_await sources_.clients->Answer(std::move(request));
+    answer = co_await sources_.read_tables(std::move(request), std::move(user));
   }
   // An object may be a page with scripts, which must not run as part of the console.
   answer.response.set("Content-Security-Policy", "default-src 'none'; sandbox");
@@ -185,7 +199,33 @@ Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection,
   co_return answer;
 }
 
+Async<HttpResponse> AdminApi::Usage(HttpRoute route, std::shared_ptr<const User> user) {
+  const auto topology = handler_->CurrentTopology();
+  if (!topology) co_return JsonError({Errc::kUnavailable, "this node has not joined a cluster"});
+  const std::vector<NodeId> members = topology->MemberIds();
+  AdminCall call{"GET", kReportTarget, std::string(route.Parameter("table").value_or(""))};
+  const auto replies = co_await handler_->CallMembers(members, std::move(call));
+  std::vector<usage::Report> reports;
+  std::vector<std::string> unanswered;
+  for (size_t i = 0; i < members.size(); ++i) {
+    const bool has_answered = replies[i] && replies[i]->status == static_cast<unsigned>(HttpStatus::ok);
+    if (auto report = admin::FromJson<usage::Report>(has_answered ? replies[i]->body : std::string_view())) {
+      reports.push_back(*std::move(report));
+    } else {
+      unanswered.push_back(topology->Find(members[i])->name);
+    }
+  }
+  admin::Usage sum = usage::SumOf(reports);
+  sum.unanswered = std::move(unanswered);
+  if (sources_.users != nullptr) usage::HideKeys(user.get(), &sum);
+  co_return Json(HttpStatus::ok, ToJson(std::move(sum)));
+}
+
 Async<AdminReply> AdminApi::AnswerMember(AdminCall call) {
+  if (call.target == kReportTarget && sources_.usage != nullptr) {
+    co_return AdminReply{static_cast<unsigned>(HttpStatus::ok),
+                         json::serialize(admin::ToJson(sources_.usage->Describe(call.body)))};
+  }
   const beast_http::verb method = beast_http::string_to_verb(call.method);
   HttpResponse response;
   if ((method != beast_http::verb::get && method != beast_http::verb::put) || call.target.starts_with(kNodesPath)) {
@@ -246,7 +286,7 @@ Async<HttpResponse> AdminApi::CallAllMembers(AdminCall call) {
 
 Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
   const std::string target(request.target());
-  const std::string path = target.substr(0, target.find('?'));
+  const std::string path(PathIn(target));
   if (path.starts_with(kNodesPath)) co_return co_await CallMembers(std::move(request));
   if (path.starts_with(kOperationsPath)) {
     std::string id = PercentDecode(std::string_view(path).substr(kOperationsPath.size()), /*plus_is_space=*/false);
@@ -265,6 +305,7 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
   if (IsConsolePath(path)) co_return AnswerConsole(request);
   if (path == "/topology") co_return TopologyUnless(request[beast_http::field::if_none_match]);
   if (path == "/figures") co_return Statistics(ParseTarget(target));
+  if (path == kUsagePath) co_return co_await Usage(ParseTarget(target), /*user=*/nullptr);
   if (path == "/locate") co_return co_await Locate(ParseTarget(target));
   if (path == "/roots") co_return co_await Roots(ParseTarget(target));
   if (path == "/backups") co_return co_await ListBackups(ParseTarget(target));
@@ -291,7 +332,9 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
                         "not ready: " + handler_->Identity().state + "; see GET /identity");
   }
   if (path == "/metrics") {
-    HttpResponse response = TextResponse(HttpStatus::ok, admin::MetricsText(*sources_.metrics));
+    std::string text = admin::MetricsText(*sources_.metrics);
+    if (sources_.usage != nullptr) text += sources_.usage->MetricsText();
+    HttpResponse response = TextResponse(HttpStatus::ok, text);
     response.set(beast_http::field::content_type, "text/plain; version=0.0.4; charset=utf-8");
     return response;
   }
@@ -307,7 +350,7 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
       {Errc::kNotFound,
        "no such resource: available are /healthz /readyz /metrics /identity /topology /members /hints /disk /figures "
        "/locate /safety /roots /plan /backups /operations /operations/{id} /nodes/{node}/{resource} /client/{resource} "
-       "/sites /tables /tables/{name} /console"});
+       "/sites /tables /tables/{name} /usage /console"});
 }
 
 // The topology can be large, and is asked for often while partitions move: see If-None-Match.
@@ -340,6 +383,7 @@ HttpResponse AdminApi::Statistics(const HttpRoute& route) const {
   json::value answer = ToJson(std::move(figures));
   // The console's advice depends on them.
   answer.as_object()["kubernetes"] = sources_.in_pod;
+  answer.as_object()["addresses"] = json::value_from(sources_.addresses);
   answer.as_object()["unreached"] = json::array(identity.unreached.begin(), identity.unreached.end());
   if (!sources_.pod_namespace.empty()) answer.as_object()["namespace"] = sources_.pod_namespace;
   return Json(HttpStatus::ok, answer);

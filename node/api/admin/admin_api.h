@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "node/api/net/pacer.h"
 #include "node/api/riak/http/http_api.h"
 #include "node/api/riak/http/http_route.h"
+#include "node/api/usage/node_usage.h"
 #include "node/env/async/async.h"
 #include "node/env/handler/admin_handler.h"
 #include "node/env/handler/backup_handler.h"
@@ -36,13 +38,15 @@ class AdminApi {
     AskDisk disk = {};
     const StatisticsHistory* history = nullptr;
     uint32_t cores = 1;              // That the node may use.
-    HttpApi* clients = nullptr;      // Answers /client/.
+    ClientAuth* users = nullptr;     // nullptr: clients need no credentials.
     bool in_pod = false;             // Whether the node runs on Kubernetes.
     std::string pod_namespace = {};  // Empty: unknown.
     // As DynamodbApi::Describe and AnswerConsole; for /tables and /client/dynamodb.
     std::function<Async<Result<std::string>>(std::string)> describe_table = {};
-    std::function<Async<HttpResponse>(std::shared_ptr<Connection>, HttpRequest)> read_tables = {};
+    std::function<Async<HttpResponse>(HttpRequest, std::shared_ptr<const User>)> read_tables = {};
     SiteHandler* sites = nullptr;
+    usage::NodeUsage* usage = nullptr;
+    std::map<std::string, std::string> addresses = {};  // Of the client ports, by the names of their protocols.
   };
   explicit AdminApi(Sources sources)
       : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}
@@ -53,8 +57,9 @@ class AdminApi {
                                                       const HttpRequest& head);
   // Like Answer, for a request that has passed Screen. Also answers /client/PATH,
   // as the HTTP port answers PATH, with the user's credentials from the header Client-Authorization; and
-  // /client/by-name/RESOURCE: see TargetByNames.
-  Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpRequest request);
+  // /client/by-name/RESOURCE: see TargetByNames. `clients` is of the connection; nullptr: there is no /client/.
+  Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpApi* clients,
+                             HttpRequest request);
   // Answers a call that another member passes on: see AdminHandler::SetAdminApi.
   Async<AdminReply> AnswerMember(AdminCall call);
   // Makes /readyz report that the node is not ready.
@@ -62,7 +67,9 @@ class AdminApi {
 
  private:
   HttpResponse AnswerRead(const std::string& path);
-  Async<HttpAnswer> AnswerClient(std::shared_ptr<Connection> connection, HttpRequest request);
+  Async<HttpAnswer> AnswerClient(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request);
+  // Of all members. `user`: nullptr if the reader is none.
+  Async<HttpResponse> Usage(HttpRoute route, std::shared_ptr<const User> user);
   // /nodes/NODE/PATH: what the member answers to PATH; *: what each member answers.
   Async<HttpResponse> CallMembers(HttpRequest request);
   Async<HttpResponse> CallAllMembers(AdminCall call);

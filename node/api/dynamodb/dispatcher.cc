@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/metered_tables.h"
 #include "node/api/dynamodb/request_shapes.h"
 
 namespace dynamo::dynamodb {
@@ -121,9 +122,9 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
   return found == std::end(kOperations) ? nullptr : found;
 }
 
-bool Dispatcher::OnlyReads(std::string_view target) {
+bool Dispatcher::MayOnlyRead(std::string_view target) {
   const Operation* const operation = Find(target);
-  return operation != nullptr && operation->only_reads;
+  return operation != nullptr && (operation->only_reads || operation->run == ExecuteStatement);
 }
 
 Async<Answer> Dispatcher::Serve(std::string_view target, std::string body, const Caller* caller) {
@@ -143,9 +144,14 @@ Async<Answer> Dispatcher::Serve(std::string_view target, std::string body, const
 }
 
 Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, const Caller* caller) {
-  Request request(env_, caller, operation->name, operation->members);
+  MeteredTables tables(env_->tables, env_->meter, operation->name,
+                       caller->user != nullptr ? caller->user->name : std::string_view());
+  Request request(env_, &tables, caller, operation->name, operation->members);
   if (body.size() > kSmallRequestBytes) {
-    if (Status room = co_await AwaitMemoryForBody(&request, body); !room) co_return Fail(std::move(room.error()));
+    if (Status room = co_await AwaitMemoryForBody(&request, body); !room) {
+      tables.OnError(room.error(), !operation->only_reads, /*table_name=*/"");
+      co_return Fail(std::move(room.error()));
+    }
   }
   json::monotonic_resource arena(body.size() + 1024);
   Result<json::value> parsed = Parse(body, &arena);
@@ -159,6 +165,7 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
   Answer answer = co_await operation->run(&request);
   if (!answer && co_await request.MayBeOutdated(answer.error().code)) answer = co_await operation->run(&request);
   if (!answer && co_await request.AwaitMissedMemory()) answer = co_await operation->run(&request);
+  if (!answer) tables.OnError(answer.error(), !request.only_reads, request.table_name());
   co_return answer;
 }
 

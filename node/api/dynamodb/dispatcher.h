@@ -17,8 +17,8 @@ class Dispatcher {
 
   // `target`: the header X-Amz-Target. It and `caller` outlive the call.
   Async<Answer> Serve(std::string_view target, std::string body, const Caller* caller);
-  // Whether the target is an operation that changes nothing.
-  static bool OnlyReads(std::string_view target);
+  // Whether the target is an operation for a caller that only reads.
+  static bool MayOnlyRead(std::string_view target);
 
  private:
   struct Operation;

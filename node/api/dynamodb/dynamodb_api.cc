@@ -111,29 +111,35 @@ HttpResponse DynamodbApi::Reword(const std::shared_ptr<Client>& client, const Ht
 
 Async<HttpResponse> DynamodbApi::AnswerConsole(HttpRequest request, std::shared_ptr<const User> user) {
   const std::string_view target = request[kTargetHeader];
-  if (!dynamodb::Dispatcher::OnlyReads(target))
+  if (!dynamodb::Dispatcher::MayOnlyRead(target))
     co_return Respond(dynamodb::Refuse("UnknownOperationException", "The admin port serves only operations that read"));
-  const dynamodb::Caller caller{std::move(user)};
+  const dynamodb::Caller caller{.user = std::move(user), .only_reads = true};
   co_return Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &caller));
 }
 
 Async<Result<std::string>> DynamodbApi::Describe(std::string name) {
   const TimePoint deadline = env_->tables->NewDeadline();
+  const Result<std::vector<table::Task>> tasks = co_await env_->tables->Tasks(deadline);
+  if (!tasks) co_return Fail(tasks.error());
   boost::json::object out;
   if (name.empty()) {
     const auto names = co_await env_->tables->List("", table::CatalogHead::kTablesMax, deadline);
     if (!names) co_return Fail(names.error());
     out["tables"] = boost::json::array(names->begin(), names->end());
+    boost::json::array& listed = out["tasks"].emplace_array();
+    for (const table::Task& task : *tasks) {
+      const table::TablePtr cached = env_->tables->Cached(task.table);
+      listed.push_back(dynamodb::TaskDescriptionOf(task, cached != nullptr ? cached->schema() : table::Schema()));
+    }
     co_return serialize(out);
   }
   const Result<table::TablePtr> found = co_await env_->tables->Load(name, deadline);
   if (!found)
     co_return found.error().code == Errc::kNotFound ? Fail(Errc::kNotFound, "there is no table " + name)
                                                     : Fail(found.error());
-  const Result<std::vector<table::Task>> tasks = co_await env_->tables->Tasks(deadline);
-  if (!tasks) co_return Fail(tasks.error());
   const dynamodb::Caller administrator;
-  out["table"] = DescriptionOf(dynamodb::Request(env_, &administrator, "", {}), (*found)->definition, *found);
+  out["table"] =
+      DescriptionOf(dynamodb::Request(env_, env_->tables, &administrator, "", {}), (*found)->definition, *found);
   out["timeToLive"] = dynamodb::TtlDescriptionOf((*found)->definition);
   boost::json::array& listed = out["tasks"].emplace_array();
   for (const table::Task& task : *tasks) {

@@ -7,9 +7,16 @@
 
 namespace dynamo::dynamodb {
 
+size_t SizeOfWrite(const table::WriteItem& write) {
+  size_t size = table::ItemSize(write.item);
+  for (const table::Expression* expression : {&write.condition, &write.update}) {
+    for (const table::OwnedValue& constant : expression->constants) size += constant.payload.size();
+  }
+  return size;
+}
+
 void Capacity::AddRead(uint64_t units, bool consistent, const table::Index* index) {
-  (index == nullptr ? table_ : (index->global ? global_ : local_)[index->name]) +=
-      static_cast<double>(units) * (consistent ? 1 : 0.5);
+  (index == nullptr ? table_ : (index->global ? global_ : local_)[index->name]) += CapacityOfRead(units, consistent);
 }
 
 void Capacity::Add(const table::Written& written) {

@@ -9,6 +9,15 @@
 
 namespace dynamo::dynamodb {
 
+// A transaction counts each read and write twice.
+inline constexpr uint32_t kUnitsInTransaction = 2;
+
+inline double CapacityOfRead(uint64_t units, bool consistent) {
+  return static_cast<double>(units) * (consistent ? 1 : 0.5);
+}
+// The item or key, and the values of its expressions.
+size_t SizeOfWrite(const table::WriteItem& write);
+
 // Of one table.
 class Capacity {
  public:

@@ -25,6 +25,8 @@ Permission Request::PermissionToCheck(std::string_view table) const {
 }
 
 Status Request::Authorize(Permission permission, std::string_view table) const {
+  if (caller->only_reads && permission != Permission::kReadItems)
+    return Refuse("AccessDeniedException", "The console and the admin port only read: the statement must be a SELECT");
   if (caller->user == nullptr || caller->user->May(permission, {kTablesType, table})) return {};
   env->auth->OnDenied(ClientAuth::Api::kDynamodb, caller->user->name, permission);
   return Refuse("AccessDeniedException",

@@ -19,6 +19,7 @@ struct Caller {
   std::shared_ptr<const User> user = nullptr;  // nullptr: everything is allowed.
   std::string region = "us-east-1";            // Of the signature.
   std::string host = {};
+  bool only_reads = false;  // Whatever the user may do.
 };
 
 class Request {
@@ -27,9 +28,10 @@ class Request {
   static constexpr size_t kLargeAnswerBytes = 3 * table::kPageSizeMax / 2;
 
   // All outlive it.
-  Request(const ApiEnv* env, const Caller* caller, std::string_view operation, std::span<const ShapeMember> members)
+  Request(const ApiEnv* env, table::TableHandler* tables, const Caller* caller, std::string_view operation,
+          std::span<const ShapeMember> members)
       : env(env),
-        tables(env->tables),
+        tables(tables),
         caller(caller),
         operation(operation),
         members(members),

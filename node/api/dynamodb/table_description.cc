@@ -143,6 +143,7 @@ json::object TaskDescriptionOf(const table::Task& task, const table::Schema& sch
                                     "free-space",   "enable-stream", "disable-stream", "close-stream"};
   const table::Index* const index = schema.IndexWithId(task.index_id);
   return {{"kind", kKinds[static_cast<size_t>(std::min(task.kind, table::Task::Kind::kCloseStream))]},
+          {"table", task.table},
           {"index", index != nullptr ? index->name : ""},
           {"percent", 100 * PrefixOfKey(task.next_key) / kPrefixes}};
 }

@@ -18,6 +18,7 @@
 #include "node/api/redis/redis_metrics.h"
 #include "node/api/redis/redis_reply_budget.h"
 #include "node/api/redis/redis_scripts.h"
+#include "node/api/usage/metered_env.h"
 #include "node/core/redis/commands.h"
 
 namespace dynamo {
@@ -97,7 +98,8 @@ struct RedisClient {
   // As for a new connection.
   void Reset();
 
-  const ApiEnv* env;
+  usage::MeteredEnv metered;
+  const ApiEnv* env = &metered.env();
   RedisShard* shard;
   RedisPeer peer;
   RedisCloseWatch close;

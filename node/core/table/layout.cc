@@ -2,23 +2,13 @@
 
 #include "common/base/prefix.h"
 #include "node/core/table/item/codec.h"
+#include "node/core/table/key_values.h"
 
 namespace dynamo::table {
 namespace {
 
 constexpr uint8_t kItemFormat = 1;
 constexpr size_t kKindOffset = kOrderedMark.size() + 1;
-constexpr std::string_view kEndOfText{"\0\1", 2};
-
-// Keys join several values, so each has an end that sorts before any continuation.
-void AppendKeyValue(Value value, Bytes* key) {
-  if (value.type == Type::kNumber) return static_cast<void>(key->append(value.payload));
-  for (const char byte : value.payload) {
-    *key += byte;
-    if (byte == '\0') *key += '\xff';
-  }
-  key->append(kEndOfText);
-}
 
 Bytes KeyOfValues(const Schema& schema, const Index* index, std::span<const Value> values) {
   const auto hashed =

@@ -42,6 +42,21 @@ tests:
           - exp_labels: {namespace: shop, cluster: demo, operation: get, severity: warning}
             exp_annotations: {summary: "The 99th percentile latency of get requests to shop/demo is 495ms"}
 
+  - name: five in a hundred requests to one table are refused
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_table_refusals_total{namespace="shop",cluster="demo",pod="demo-a-0",table="orders"}', values: '0+5x60'}
+      - {series: 'dynamo_table_latency_seconds_count{namespace="shop",cluster="demo",pod="demo-a-0",table="orders"}', values: '0+100x60'}
+      - {series: 'dynamo_table_refusals_total{namespace="shop",cluster="demo",pod="demo-a-0",table="carts"}', values: '0x60'}
+      - {series: 'dynamo_table_latency_seconds_count{namespace="shop",cluster="demo",pod="demo-a-0",table="carts"}', values: '0+9000x60'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: DynamoTableThrottled, exp_alerts: []}
+      - eval_time: 20m
+        alertname: DynamoTableThrottled
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, table: orders, severity: warning}
+            exp_annotations: {summary: "5% of the requests to the table orders of shop/demo are refused"}
+
   - name: a node sheds requests
     interval: 1m
     input_series:

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Callable
 
 from harness.clients import COMPAT, PYTHON, Client, install_all, make_go, make_java, make_node_modules, pip_install, shell
-from harness.dynamodb_client import DYNAMODB_PORT, Json
+from harness.dynamodb_client import DYNAMODB_PORT, Json, TableClient
 from harness.nodes import Cluster
 
 TABLE_STEPS = ("table", "item", "condition", "query", "batch")
@@ -29,6 +29,18 @@ def require_signatures(cluster: Cluster, *others: Json) -> None:
     for node in cluster.nodes:
         node.options += ["--auth-users-file", str(users), "--auth-allow-plaintext", "true"]
     cluster.restart(cluster.nodes)
+
+
+def signing_client(host: str, name: str = "app", secret: str = SECRET, other_body: bytes | None = None) -> TableClient:
+    """Needs make_botocore_importable. `other_body` is signed instead of each request's own."""
+    from botocore import auth, awsrequest, credentials
+
+    def sign(headers: dict[str, str], body: bytes) -> dict[str, str]:
+        request = awsrequest.AWSRequest("POST", f"http://{host}:{DYNAMODB_PORT}/", headers, other_body or body)
+        auth.SigV4Auth(credentials.Credentials(name, secret), "dynamodb", "eu-west-1").add_auth(request)
+        return dict(request.headers)
+
+    return TableClient(host, sign)
 
 
 def library(name: str, folder: str, inputs: list[pathlib.Path], make: Callable[[pathlib.Path], None],

@@ -53,7 +53,7 @@ class Node:
             self._process = None
 
     def metric(self, name: str) -> float:
-        """The sum over all labels."""
+        """The sum over all labels, unless `name` has them."""
         with urllib.request.urlopen(f"http://{self.address}:{ADMIN_PORT}/metrics", timeout=60) as answer:
             lines = answer.read().decode().splitlines()
         return sum(float(line.split()[-1]) for line in lines if line.startswith((name + " ", name + "{")))

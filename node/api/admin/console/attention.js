@@ -105,7 +105,7 @@ export function hintsFor(figures) {
   return sums;
 }
 
-/** {level, text, alert, member}: level is 'bad', 'warn' or 'note'. */
+/** {level, text, alert, advice, member}: level is 'bad', 'warn' or 'note'. `advice` replaces that for the alert. */
 export function attention(known) {
   const members = known.members.filter(isMember);
   const context = { figures: known.figures, hints: hintsFor(known.figures) };

@@ -16,6 +16,9 @@ export const known = {
   safety: null, // As /safety; null: not read since a member came, went, or began or ceased to answer.
   change: null, // The running change of the members, as /operations/ID.
   jobs: null, // {operations: [{node, nodeID, operation}], untold: [{node, error}]} or {problem}; null: not read yet.
+  usage: null, // As /usage, for the table that is shown or for all; with `problem` if it cannot be read. null: not read yet.
+  tables: null, // Likewise, as /tables.
+  described: new Map(), // Likewise, as /tables/NAME, by the names of the tables that are shown.
   inPod: null, // Whether this node runs on Kubernetes; null: not read yet.
   namespace: '', // Of this node's pod; empty: unknown.
   metrics: new Map(), // By node id, of this node and the member that is shown: see parseMetrics.
@@ -143,6 +146,8 @@ async function readOperations() {
 
 let view = 'overview';
 let shownMember = null;
+let shownTable = '';
+let tablesToDescribe = [];
 
 /** The samples in Prometheus' text format by their names with labels, and their sums by the names alone. */
 function parseMetrics(text) {
@@ -169,6 +174,51 @@ async function readMetrics() {
   known.metricsOfSelf = self;
 }
 
+/** The answer of `ask`, or `before` with the problem. What does not exist has nothing of before. */
+async function orProblem(before, ask) {
+  try {
+    return await ask();
+  } catch (problem) {
+    if (problem.who === 'administrator') throw problem;
+    return { ...(problem.status !== 404 && before), problem };
+  }
+}
+
+async function readUsage(task) {
+  const path = `usage?table=${encodeURIComponent(shownTable)}`;
+  // Without a user the keys are hidden. A wrong password is not sent again and again.
+  const withoutKeys = async () => ({ ...(await get(path)), needsUser: true });
+  const usage = await orProblem(known.usage, async () => {
+    if (known.usage?.needsUser) return withoutKeys();
+    return get(`client/${path}`).catch((problem) =>
+      problem.who === 'user' || problem.status === 426 ? withoutKeys() : Promise.reject(problem),
+    );
+  });
+
+  if (!task.isOutdated) known.usage = { ...usage, readAtMs: Date.now() };
+}
+
+async function readTables() {
+  known.tables = await orProblem(known.tables, () => get('tables'));
+}
+
+async function readDescriptions(task) {
+  for (const name of tablesToDescribe) {
+    if (task.isOutdated) return;
+    known.described.set(name, await orProblem(known.described.get(name), () => get(`tables/${name}`)));
+    changed();
+  }
+}
+
+/** Keeps the descriptions of these tables up to date, and of no others. */
+export function describeTables(names) {
+  if (names.toSorted().join() === tablesToDescribe.toSorted().join()) return;
+  tablesToDescribe = names;
+  for (const name of known.described.keys()) if (!names.includes(name)) known.described.delete(name);
+  outdate(readDescriptions);
+  schedule();
+}
+
 async function readPlatform() {
   const { kubernetes = false, namespace = '', state } = await get(`figures?since=${Number.MAX_SAFE_INTEGER}`);
   Object.assign(known, { inPod: kubernetes, namespace, isRemoved: state === 'removed' });
@@ -188,6 +238,9 @@ const kReads = [
   { read: readMetrics, everyMs: 3000, views: ['member'] },
   { read: readSafety, everyMs: 10_000, views: ['overview'] },
   { read: readOperations, everyMs: 2000, views: ['jobs'] },
+  { read: readUsage, everyMs: 2000, views: ['usage', 'tables'] },
+  { read: readTables, everyMs: 3000, views: ['usage', 'tables'] },
+  { read: readDescriptions, everyMs: 5000, views: ['tables'] },
 ];
 
 /** Has `read` run at once, or again as soon as it has ended. */
@@ -232,6 +285,10 @@ export function show(name, [id = null]) {
   view = name;
   shownMember = name === 'member' ? id : null;
   outdate(readMetrics);
+  const table = name === 'tables' ? (id ?? '') : '';
+  if (table !== shownTable || Date.now() - known.usage?.readAtMs > kSlotMs) known.usage = null;
+  shownTable = table;
+  outdate(readUsage);
   if (name === 'jobs') {
     known.jobs = null;
     outdate(readOperations);
@@ -242,6 +299,8 @@ export function show(name, [id = null]) {
 /** Reads everything again: after a change, and when credentials were given. */
 export function refresh() {
   known.problem = null;
+  known.usage = null;
+  outdate(readUsage);
   for (const task of kReads) task.dueAt = 0;
   schedule();
 }

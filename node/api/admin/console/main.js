@@ -7,6 +7,8 @@ import { memberView } from './member.js';
 import { ringView } from './ring.js';
 import { forgetKeys, keysView } from './keys.js';
 import { tablesView } from './tables.js';
+import { forgetItems } from './items.js';
+import { usageView } from './usage.js';
 import { jobsView } from './jobs.js';
 import { forgetScroll, manualView } from './manual.js';
 import { kubectl } from './advice.js';
@@ -18,6 +20,7 @@ const kViews = {
   ring: ['Ring', ringView],
   keys: ['Keys', keysView],
   tables: ['Tables', tablesView],
+  usage: ['Usage', usageView],
   jobs: ['Jobs', jobsView],
   manual: ['Manual', manualView],
   member: ['Member', memberView],
@@ -184,6 +187,7 @@ function changed() {
 onChange(changed);
 addEventListener('hashchange', () => {
   if (place()[0] !== 'keys') forgetKeys();
+  if (place()[0] !== 'tables' || !place()[1][0]) forgetItems();
   show(...place());
   scrollTo(0, 0);
   forgetScroll();

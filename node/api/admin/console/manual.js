@@ -4,6 +4,7 @@ import { getText } from './api.js';
 
 export const kPages = {
   monitoring: 'Monitoring',
+  usage: 'Usage',
   console: 'Console',
   operations: 'Operations',
   'data-model': 'Data model',
@@ -15,6 +16,7 @@ export const kPages = {
   'dynamodb-transactions': 'Transactions, streams',
   'dynamodb-import': 'Table import',
   configuration: 'Configuration',
+  memory: 'Memory',
   backup: 'Backup',
   'moving-data': 'Moving data',
   security: 'Security',

@@ -68,7 +68,7 @@ function memoryShares(metrics) {
 }
 
 /** `facts`: [name, value]; those without a value are left out. */
-function factsView(title, facts) {
+export function factsView(title, facts) {
   const given = facts.filter(([, value]) => value);
   return (
     given.length > 0 &&
@@ -110,11 +110,13 @@ function factsOf(member) {
       ['Peers', member.peerAddress],
       ['HTTP', member.httpAddress],
       ['Protocol Buffers', member.pbAddress],
+      ['Redis', told?.addresses?.redis],
+      ['DynamoDB', told?.addresses?.dynamodb],
       ['Admin', member.adminAddress],
     ]),
     factsView('Use', [
       ['Memory', figures && bytes(figures.memoryBytes)],
-      ['Data', disk && `${bytes(disk.dataBytes)} in tables${log === undefined ? '' : `, ${bytes(log)} in the log`}`],
+      ['Data', disk && `${bytes(disk.dataBytes)} in files${log === undefined ? '' : `, ${bytes(log)} in the log`}`],
       [
         'Disk',
         disk?.capacityBytes > 0 &&

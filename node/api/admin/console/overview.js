@@ -18,6 +18,7 @@ import {
   shownOf,
   span,
 } from './figures.js';
+import { inline } from './manual.js';
 import { sitesTable } from './sites.js';
 import { bytes, micros, percent, plural, rate, whole } from './text.js';
 
@@ -35,12 +36,19 @@ export function attentionList(found, changed) {
       { class: 'attention' },
       found
         .slice(0, most)
-        .map(({ level, text, alert, member }) =>
+        .map(({ level, text, alert, advice, member }) =>
           h(
             'li',
             { class: level },
             h('strong', null, text),
-            alert && h('p', null, adviceOn(alert, member, changed), ' ', link('manual/monitoring/alerts', 'Manual')),
+            alert &&
+              h(
+                'p',
+                null,
+                advice ? inline(advice, 'sites') : adviceOn(alert, member, changed),
+                ' ',
+                link('manual/monitoring/alerts', 'Manual'),
+              ),
           ),
         ),
     ),

@@ -3,6 +3,14 @@ import { h } from './dom.js';
 import { micros, seconds } from './text.js';
 
 const kLateMs = 60_000;
+const kAdvice = {
+  unreachable:
+    'Check that the site runs, that its address and port are reachable from here, and its certificate. If the site is lost, [remove it](sites.md#a-lost-site).',
+  refused:
+    'The other site does not know this one. Run `dynamoctl site add` there, and compare `dynamoctl site status` at both.',
+  'lists differ': 'Run the same `dynamoctl type share` at all sites, or the same `site remove` at each remaining one.',
+  stale: 'The site has missed deletions, and [must be set up again](sites.md#a-stale-site).',
+};
 const lagOf = ({ lagMs = null }) =>
   lagMs === null
     ? 'unknown'
@@ -23,7 +31,7 @@ export function aboutSites(all) {
     found.push(...site.warnings.map((warning) => ({ level: 'warn', text: `Site ${site.name}: ${warning}` })));
     if (site.state === 'seeding') found.push({ level: 'note', text });
     else if (site.lagMs > kLateMs || !['replicating', 'comparing'].includes(site.state)) {
-      found.push({ level: 'warn', alert: 'DynamoSiteLagging', text });
+      found.push({ level: 'warn', alert: 'DynamoSiteLagging', advice: kAdvice[site.state], text });
     }
   }
   return found;

@@ -90,13 +90,21 @@ export function visibleText(encoded) {
   return textOf(data)?.replace(kUnseen, codeOf) ?? [...data].map(byteText).join('');
 }
 
-/** The same for a name, in which only a single space between words stays a space: what one sees is the name. */
-export function visible(encoded) {
-  const name = visibleText(encoded).replace(/\p{Zs}+/gu, (spaces, at, text) =>
+function withVisibleSpaces(visibleOtherwise) {
+  const name = visibleOtherwise.replace(/\p{Zs}+/gu, (spaces, at, text) =>
     spaces === ' ' && at > 0 && at < text.length - 1 ? spaces : [...spaces].map(codeOf).join(''),
   );
   // A letter with a separate accent looks like the letter that has it.
   return name === name.normalize() ? name : name.replace(/\P{ASCII}/gu, codeOf);
+}
+
+/** The same for a name, in which only a single space between words stays a space: what one sees is the name. */
+export const visible = (encoded) => withVisibleSpaces(visibleText(encoded));
+
+/** Like visible, for text that is not encoded. An ellipsis stands for all after `most` code units. */
+export function visibleString(text, most = Infinity) {
+  const kept = text.length > most ? text.slice(0, most).replace(/[\ud800-\udbff]$/, '') + '\u2026' : text;
+  return withVisibleSpaces(kept.replace(kUnseen, codeOf));
 }
 
 /** Like encodeURIComponent, but also as the node encodes names. */

@@ -2,7 +2,7 @@
 import { h } from './dom.js';
 import { forgetUser, setUser, userName } from './api.js';
 
-export function signIn(readAgain) {
+export function signIn(readAgain, why = 'To access objects, sign in as a user with the required grants.') {
   const onsubmit = (event) => {
     event.preventDefault();
     setUser(event.target.elements.user.value.trim(), event.target.elements.password.value);
@@ -12,7 +12,7 @@ export function signIn(readAgain) {
   return h(
     'form',
     { class: 'sign-in', onsubmit },
-    h('p', null, 'To access objects, sign in as a user with the required grants.'),
+    h('p', null, why),
     tried !== null && h('p', { class: 'problem', role: 'alert' }, 'The name or the password is wrong.'),
     h('label', null, 'User', h('input', { name: 'user', value: tried, autocomplete: 'username', required: true })),
     h('label', null, 'Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),

@@ -13,8 +13,6 @@
 namespace dynamo::dynamodb {
 namespace {
 
-// A transaction counts each read and write twice.
-constexpr uint32_t kUnitsInTransaction = 2;
 // Only numbers with large exponents make the JSON of 4 MiB longer.
 constexpr size_t kItemsJsonBytesMax = 32u << 20;
 
@@ -53,14 +51,6 @@ class ItemChecks {
   std::vector<Status> reasons_;
   Status accepted_;
 };
-
-size_t SizeOfWrite(const table::WriteItem& write) {
-  size_t size = table::ItemSize(write.item);
-  for (const table::Expression* expression : {&write.condition, &write.update}) {
-    for (const table::OwnedValue& constant : expression->constants) size += constant.payload.size();
-  }
-  return size;
-}
 
 Async<Status> AdmitWrites(Request* request, std::span<const table::TableWrite> writes) {
   ItemChecks checks;

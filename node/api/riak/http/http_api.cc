@@ -114,7 +114,9 @@ Async<std::optional<HttpResponse>> HttpApi::Authorize(std::shared_ptr<Connection
                            "Forbidden: the request comes from a page of another site (see Origin and Referer)");
   }
   if (env_.auth == nullptr) co_return std::nullopt;
-  co_return co_await RefuseHttp(&env_, connection.get(), &head, port);
+  std::optional<HttpResponse> refusal = co_await RefuseHttp(&env_, connection.get(), &head, port);
+  if (!refusal) metered_.SetUser(NameOfLogin(*connection->http_login()));
+  co_return refusal;
 }
 
 Async<HttpAnswer> HttpApi::AnswerOn(std::shared_ptr<Connection> connection, HttpRequest request) {

@@ -11,14 +11,15 @@
 #include "node/api/riak/http/http_auth.h"
 #include "node/api/riak/http/http_conditions.h"
 #include "node/api/riak/http/http_route.h"
+#include "node/api/usage/metered_env.h"
 #include "node/env/async/async.h"
 
 namespace dynamo {
 
-// Must outlive all running requests.
+// For one request at a time, as on a connection. Must outlive it.
 class HttpApi {
  public:
-  explicit HttpApi(ApiEnv env) : env_(std::move(env)) {}
+  explicit HttpApi(ApiEnv env) : metered_(std::move(env)) {}
 
   Async<HttpAnswer> Answer(HttpRequest request);
   // Rejects requests without permission before their body is read.
@@ -43,7 +44,8 @@ class HttpApi {
   Async<HttpResponse> PreferenceList(ObjectKey key);
   HttpResponse Stats() const;
 
-  ApiEnv env_;
+  usage::MeteredEnv metered_;
+  const ApiEnv& env_ = metered_.env();
 };
 
 // The response to an error. The first line of the text is that of Riak's HTTP API.

@@ -14,6 +14,7 @@
 #include "node/api/net/connection.h"
 #include "node/api/riak/listing.h"
 #include "node/api/riak/pb/pb_codec.h"
+#include "node/api/usage/metered_env.h"
 #include "node/core/crdt/crdt_type.h"
 #include "node/core/version/object_key.h"
 #include "node/env/async/async.h"
@@ -27,13 +28,16 @@ class PbSession {
   using Send = std::function<Async<bool>(Bytes frame)>;
 
   // `send` is for the responses that have several frames.
-  PbSession(ApiEnv env, Send send) : env_(std::move(env)), send_(std::move(send)) {}
+  PbSession(ApiEnv env, Send send) : metered_(std::move(env)), send_(std::move(send)) {}
 
   // Sends all frames of the response but the last, which it returns; errors are responses too.
   Async<Bytes> Answer(uint8_t code, Bytes body);
 
   // Sets the user of all further requests, if authentication is on.
-  void SetUser(UserIdentity user) { user_ = std::move(user); }
+  void SetUser(UserIdentity user) {
+    metered_.SetUser(user.name);
+    user_ = std::move(user);
+  }
   // Whether the client is authenticated as a user that still exists.
   bool HasUser() const;
   // Whether that user has any grant.
@@ -83,7 +87,8 @@ class PbSession {
   // nullopt for `bucket`: those of the type.
   Async<Bytes> SetProperties(std::string type, std::optional<std::string> bucket, riak::BucketProps wanted);
 
-  ApiEnv env_;
+  usage::MeteredEnv metered_;
+  const ApiEnv& env_ = metered_.env();
   Send send_;
   std::optional<UserIdentity> user_;
   Bytes client_id_ = Bytes(4, '\0');

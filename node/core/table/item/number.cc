@@ -91,6 +91,13 @@ std::string_view TakeDigits(std::string_view* text) {
 
 }  // namespace
 
+size_t LengthOfFirstNumber(std::string_view bytes) {
+  if (bytes.starts_with(kZero)) return 1;
+  // The exponent may be any byte.
+  const size_t mark = bytes.find(bytes.starts_with(kNegative) ? '\xff' : '\0', 2);
+  return mark == std::string_view::npos ? mark : mark + 1;
+}
+
 Result<Bytes> ParseNumber(std::string_view text) {
   std::string_view rest = text;
   Decimal number{TakeSign(&rest), std::string(TakeDigits(&rest))};

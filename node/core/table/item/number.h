@@ -20,6 +20,9 @@ Result<Bytes> ParseNumber(std::string_view text);
 Result<Bytes> AddNumbers(std::string_view a, std::string_view b);
 Result<Bytes> SubtractNumbers(std::string_view a, std::string_view b);
 
+// Of the number with which `bytes` begin. npos: it has no end.
+size_t LengthOfFirstNumber(std::string_view bytes);
+
 // Without an exponent.
 std::string NumberText(std::string_view number);
 // A close bound for the length of that text, in constant time.

@@ -526,7 +526,7 @@ class AdminPortTest : public SocketTest {
 TEST_F(AdminPortTest, SpacesOutTheCostlyPagesThatNeedNoCredentials) {
   const uint16_t port = Serve([this](std::shared_ptr<Connection> connection) {
     return ServeHttp(connection, {}, [this, connection](HttpRequest request) {
-      return admin_api_.AnswerOn(connection, /*auth=*/nullptr, std::move(request));
+      return admin_api_.AnswerOn(connection, /*auth=*/nullptr, /*clients=*/nullptr, std::move(request));
     });
   });
   for (const std::string path : {"/metrics", "/console/icon.svg"}) {

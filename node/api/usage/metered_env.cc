@@ -1,0 +1,154 @@
+#include "node/api/usage/metered_env.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/api/usage/account.h"
+#include "node/core/redis/key_name.h"
+#include "node/core/replication/error_details.h"
+
+namespace dynamo::usage {
+namespace {
+
+constexpr bool kReads = false, kWrites = true;
+
+Target TargetOf(const ObjectKey& stored) {
+  ObjectKey given = redis::GivenName(stored);
+  return {kType, std::move(given.type), std::move(given.bucket), std::move(given.key)};
+}
+
+uint64_t BytesOf(const std::vector<Bytes>& texts) {
+  uint64_t bytes = 0;
+  for (const Bytes& text : texts) bytes += text.size();
+  return bytes;
+}
+
+uint64_t BytesOf(const Object& object) {
+  uint64_t bytes = 0;
+  for (const Sibling& sibling : object.siblings) bytes += sibling.content.value.size();
+  return bytes;
+}
+
+}  // namespace
+
+class MeteredEnv::Handlers final : public RequestHandler,
+                                   public CrdtHandler,
+                                   public ListingHandler,
+                                   public RedisHandler {
+ public:
+  explicit Handlers(const ApiEnv& env)
+      : account(env.meter), objects_(env.handler), data_(env.data), listings_(env.listings), redis_(env.redis) {}
+
+  Async<Result<GetReply>> Get(GetRequest request) override {
+    const Account::Call call = account.Begin("get", kReads, TargetOf(request.key));
+    Result<GetReply> reply = co_await objects_->Get(std::move(request));
+    End(call, reply, reply ? BytesOf(reply->object) : 0);
+    co_return reply;
+  }
+  Async<Result<PutReply>> Put(PutRequest request) override {
+    const Account::Call call = account.Begin("put", kWrites, TargetOf(request.key));
+    const uint64_t bytes = request.content.value.size();
+    Result<PutReply> reply = co_await objects_->Put(std::move(request));
+    End(call, reply, bytes);
+    co_return reply;
+  }
+  Async<Status> Delete(DeleteRequest request) override {
+    const Account::Call call = account.Begin("delete", kWrites, TargetOf(request.key));
+    Status done = co_await objects_->Delete(std::move(request));
+    End(call, done, 0);
+    co_return done;
+  }
+  Async<Result<FetchReply>> Fetch(FetchRequest request) override {
+    const Account::Call call = account.Begin("fetch", kReads, TargetOf(request.key));
+    Result<FetchReply> reply = co_await data_->Fetch(std::move(request));
+    End(call, reply, reply && reply->value ? BytesOf(reply->value->elements) : 0);
+    co_return reply;
+  }
+  Async<Result<UpdateReply>> Update(UpdateRequest request) override {
+    const Account::Call call = account.Begin("update", kWrites, TargetOf(request.key));
+    const uint64_t bytes = BytesOf(request.change.add) + BytesOf(request.change.remove);
+    Result<UpdateReply> reply = co_await data_->Update(std::move(request));
+    End(call, reply, bytes);
+    co_return reply;
+  }
+  Async<Result<NamePage>> List(ListRequest request) override {
+    const Account::Call call =
+        account.Begin("list", kReads, {kType, request.type, redis::GivenBucketName(request.type, request.bucket)});
+    Result<NamePage> page = co_await listings_->List(std::move(request));
+    End(call, page, page ? BytesOf(page->names) : 0);
+    co_return page;
+  }
+  Async<Result<CommandsReply>> Execute(CommandsRequest request) override {
+    std::string_view operation = "step";
+    bool writes = false;
+    uint64_t bytes = 0;
+    for (const redis::Command& command : request.commands) {
+      const redis::CommandType* const type = command.empty() ? nullptr : redis::TypeOf(command.front());
+      if (type != nullptr && !writes) operation = type->name;
+      writes |= type != nullptr && type->writes();
+      bytes += BytesOf(command);
+    }
+    const ObjectKey& key = request.key;
+    const Account::Call call = account.Begin(
+        operation, writes,
+        {kType, key.type, redis::GivenBucketName(key.type, key.bucket), std::string(redis::KeyIn(key.key))});
+    Result<CommandsReply> reply = co_await redis_->Execute(std::move(request));
+    if (reply) {
+      for (const redis::Reply& one : reply->replies) bytes += one.view().text.size();
+    }
+    End(call, reply, bytes);
+    co_return reply;
+  }
+
+  Async<Result<BucketProperties>> GetProperties(std::string type, std::string bucket) override {
+    return objects_->GetProperties(std::move(type), std::move(bucket));
+  }
+  Async<Status> SetProperties(std::string type, std::string bucket, BucketPropertiesChange change) override {
+    return objects_->SetProperties(std::move(type), std::move(bucket), change);
+  }
+  Async<Status> SetTypeProperties(std::string type, BucketPropertiesChange change) override {
+    return objects_->SetTypeProperties(std::move(type), change);
+  }
+  Async<Result<std::vector<PreferredNode>>> GetPreferenceList(ObjectKey key) override {
+    return objects_->GetPreferenceList(std::move(key));
+  }
+  std::vector<RingMember> RingMembers() const override { return objects_->RingMembers(); }
+  NodeId node_id() const override { return objects_->node_id(); }
+  bool Leaving() const override { return objects_->Leaving(); }
+  bool IsConsistent(std::string_view type) const override { return redis_->IsConsistent(type); }
+  WallMicros CorrectedWallTime() const override { return redis_->CorrectedWallTime(); }
+  Status CheckNotRemoved() const override { return redis_->CheckNotRemoved(); }
+  LongSteps& long_steps() override { return redis_->long_steps(); }
+
+  Account account;
+
+ private:
+  template <class Reply>
+  void End(const Account::Call& call, const Result<Reply>& reply, uint64_t bytes) const {
+    if (reply) return account.End(call, Outcome::kAnswered, bytes, UnitsOf(call.writes, bytes));
+    const Error& error = reply.error();
+    if (error.As<UnknownBucketType>() == nullptr) account.End(call, OutcomeOf(error.code));
+  }
+
+  RequestHandler* objects_;
+  CrdtHandler* data_;
+  ListingHandler* listings_;
+  RedisHandler* redis_;
+};
+
+MeteredEnv::MeteredEnv(ApiEnv env) : env_(std::move(env)) {
+  if (env_.meter == nullptr) return;
+  handlers_ = std::make_unique<Handlers>(env_);
+  env_.handler = handlers_.get();
+  env_.data = handlers_.get();
+  env_.listings = handlers_.get();
+  env_.redis = handlers_.get();
+}
+
+MeteredEnv::~MeteredEnv() = default;
+
+void MeteredEnv::SetUser(std::string_view user) {
+  if (handlers_ != nullptr) handlers_->account.SetUser(user);
+}
+
+}  // namespace dynamo::usage

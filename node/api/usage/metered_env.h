@@ -1,0 +1,30 @@
+// The ApiEnv of one client, whose handlers count each request for objects, counters, sets, Redis keys and listings. So
+// no protocol counts by itself. Tables have dynamodb/metered_tables.h.
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "node/api/api_env.h"
+
+namespace dynamo::usage {
+
+// Must outlive the client's requests.
+class MeteredEnv {
+ public:
+  // Nothing is counted unless `env` has a meter.
+  explicit MeteredEnv(ApiEnv env);
+  ~MeteredEnv();
+
+  const ApiEnv& env() const { return env_; }
+  // Of the requests that end from now on. Empty: none.
+  void SetUser(std::string_view user);
+
+ private:
+  class Handlers;
+
+  ApiEnv env_;
+  std::unique_ptr<Handlers> handlers_;
+};
+
+}  // namespace dynamo::usage

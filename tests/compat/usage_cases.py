@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""Tests, on three nodes with users, that the requests of each protocol are counted, and who sees their keys.
+
+usage: tests/compat/usage_cases.py BINARIES [TEST...]
+"""
+
+from __future__ import annotations
+
+import base64
+import http.client
+import json
+import pathlib
+import subprocess
+import sys
+import unittest
+from typing import Any
+
+from harness.dynamodb_client import WITH_DYNAMODB, Json, TableClient
+from harness.dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, signing_client, user
+from harness.nodes import ADMIN_PORT, HTTP_PORT, PB_PORT, WITH_REDIS, Cluster, wait_until
+from harness.redis_server import Client
+
+ADDRESSES = [f"127.0.73.{number}" for number in range(1, 4)]
+
+
+def send(port: int, method: str, path: str, body: str | None = None, **headers: str) -> tuple[int, str]:
+    connection = http.client.HTTPConnection(ADDRESSES[0], port, timeout=60)
+    connection.request(method, path, body, {name.replace("_", "-"): value for name, value in headers.items()})
+    response = connection.getresponse()
+    return response.status, response.read().decode()
+
+
+def basic(name: str) -> str:
+    return "Basic " + base64.b64encode(f"{name}:{SECRET}".encode()).decode()
+
+
+class Usage(unittest.TestCase):
+    cluster: Cluster
+    password: pathlib.Path
+
+    def setUp(self) -> None:
+        self.name = self.id().rpartition(".")[2]
+
+    def top(self, *options: str) -> Json:
+        return dict(json.loads(self.cluster.administer("top", "-o", "json", *options)))
+
+    def as_user(self, name: str) -> tuple[str, ...]:
+        return ("--user", name, "--password-file", str(self.password))
+
+    def hot_keys(self, **place: str) -> set[str]:
+        return {hot["key"] for hot in self.top(*self.as_user("all"))["hotKeys"] if place.items() <= hot.items()}
+
+    def total(self, series: str) -> float:
+        return sum(node.metric(series) for node in self.cluster.nodes)
+
+    def table(self, **key_types: str) -> TableClient:
+        (client := signing_client(ADDRESSES[1])).create_table(self.name, **key_types)
+        return client
+
+    def test_capacity_is_what_the_answers_report(self) -> None:
+        client = self.table(p="S", s="N")
+        client.add_index(self.name, "by-tag", tag="S")
+        wait_until(lambda: client.indexes_are_active(self.name))
+        named, keys = {"TableName": self.name}, [{"p": {"S": "a"}, "s": {"N": str(number)}} for number in range(4)]
+        items = [key | {"tag": {"S": "t"}, "text": {"S": "x" * 20_000}} for key in keys]
+        requests: list[tuple[str, str, Json]] = [
+            ("write", "PutItem", named | {"Item": items[0]}),
+            ("write", "BatchWriteItem", {"RequestItems": {self.name: [{"PutRequest": {"Item": item}} for item in items[1:3]]}}),
+            ("write", "TransactWriteItems", {"TransactItems": [{"Put": named | {"Item": item}} for item in items[2:]]}),
+            ("write", "DeleteItem", named | {"Key": keys[3]}),
+            ("read", "GetItem", named | {"Key": keys[0]}),
+            ("read", "BatchGetItem", {"RequestItems": {self.name: {"Keys": keys, "ConsistentRead": True}}}),
+            ("read", "TransactGetItems", {"TransactItems": [{"Get": named | {"Key": key}} for key in keys[:2]]}),
+            ("read", "Scan", named),
+            ("read", "ExecuteStatement", {"Statement": f"SELECT * FROM {self.name} WHERE p = 'a'"}),
+        ]
+        for kind, operation, request in requests:
+            series = f'dynamo_table_{kind}_units_total{{table="{self.name}"}}'
+            before = self.total(series)
+            consumed: Any = client.call(operation, ReturnConsumedCapacity="TOTAL", **request)["ConsumedCapacity"]
+            self.assertEqual(self.total(series) - before, (consumed[0] if isinstance(consumed, list) else consumed)["CapacityUnits"], operation)
+
+    def test_each_way_to_a_partition_key_makes_it_hot(self) -> None:
+        client = self.table(p="N", s="S")
+        client.add_index(self.name, "by-tag", tag="B")
+        wait_until(lambda: client.indexes_are_active(self.name))
+        for sort in "abcd":
+            client.call("PutItem", TableName=self.name, Item={"p": {"N": "1.50"}, "s": {"S": sort}})
+            client.call("Query", TableName=self.name, KeyConditionExpression="p = :p AND s > :s",
+                        ExpressionAttributeValues={":p": {"N": "-20"}, ":s": {"S": sort}})  # fmt: skip
+            client.call("Query", TableName=self.name, IndexName="by-tag", KeyConditionExpression="tag = :t",
+                        ExpressionAttributeValues={":t": {"B": "AAEA"}})  # fmt: skip
+            client.call("ExecuteStatement", Statement=f"SELECT * FROM {self.name} WHERE p IN [0, 7]")
+            list(client.pages("Scan", TableName=self.name, Limit=1))
+        self.assertEqual(self.hot_keys(table=self.name), {"1.5", "-20", "AAEA", "0", "7"})
+        self.assertEqual(self.hot_keys(table=self.name, index="by-tag"), {"AAEA"})
+
+    def test_riak_and_redis_count_for_their_type_and_user(self) -> None:
+        redis = Client(ADDRESSES[2])
+        self.assertEqual(redis.call(b"AUTH", b"redis", SECRET.encode()), b"+OK")
+        for _ in range(4):
+            redis.call(b"SET", "gr\u00fc\u00df\n".encode(), b"v")
+            for path, body in (("types/lww/buckets/web/keys/page", "x"), ("types/counters/buckets/web/datatypes/visits", "1")):
+                self.assertEqual(send(HTTP_PORT, "POST", f"/{path}", body, Authorization=basic("http"), Content_Type="text/plain")[0], 204)
+            self.assertEqual(send(HTTP_PORT, "GET", "/types/absent/buckets/b/keys/k", Authorization=basic("http"))[0], 404)
+        load = ["--endpoints", f"{ADDRESSES[1]}:{PB_PORT}", "--keys", "1", "--connections", "1", "--seconds", "0.2", "--warm-up", "0", "--quiet"]
+        subprocess.run([self.cluster.nodes[0].binaries / "dynamo-bench", *load, *self.as_user("pb")], check=True, capture_output=True)
+        self.assertEqual([self.total(f'dynamo_user_writes_total{{user="{name}"}}') for name in ("redis", "http")], [4, 8])
+        self.assertGreater(self.total('dynamo_user_reads_total{user="pb"}'), 0)
+        self.assertEqual(self.total('dynamo_bucket_type_reads_total{bucket_type="absent"}'), 0)
+        self.assertEqual(self.hot_keys(bucket="web"), {"page", "visits"})
+        self.assertRegex(self.cluster.administer("top", "--limit", "100", *self.as_user("all")), r"gr\u00fc\u00df\\n +redis/0")
+
+    def test_only_a_reader_of_the_table_sees_its_keys(self) -> None:
+        client = self.table(p="S")
+        for _ in range(4):
+            client.call("GetItem", TableName=self.name, Key={"p": {"S": "private"}})
+        self.assertIn("private", json.dumps(self.top("--table", self.name, *self.as_user("all"))))
+        for options in ((), self.as_user("http")):
+            self.assertEqual([hot.get("key") for hot in self.top("--table", self.name, *options)["hotKeys"]], [None])
+        for path in ("/metrics", "/usage", "/client/usage", "/nodes/*/usage", "/nodes/*/usage-report", "/nodes/*/client/usage"):
+            self.assertNotIn("private", send(ADMIN_PORT, "GET", path)[1], path)
+
+    def test_the_admin_port_runs_no_statement_but_select(self) -> None:
+        client = self.table(p="S")
+        client.call("PutItem", TableName=self.name, Item={"p": {"S": "a"}})
+        for statement, status in (("SELECT * FROM {}", 200), ("INSERT INTO {} VALUE {{'p': 'b'}}", 400), ("DELETE FROM {} WHERE p = 'a'", 400),
+                                  ("UPDATE {} SET x = 1 WHERE p = 'a'", 400)):  # fmt: skip
+            answer = send(ADMIN_PORT, "POST", "/client/dynamodb", json.dumps({"Statement": statement.format(self.name)}),
+                          X_Amz_Target="DynamoDB_20120810.ExecuteStatement", Client_Authorization=basic("all"))  # fmt: skip
+            self.assertEqual(answer[0], status, answer)
+        self.assertEqual(client.scan(TableName=self.name), [{"p": {"S": "a"}}])
+
+    def test_a_member_that_is_down_is_named(self) -> None:
+        last = self.cluster.nodes[-1]
+        last.kill()
+        self.addCleanup(self.cluster.restart, [last])
+        self.assertEqual(self.top()["unanswered"], [f"node-{last.address}"])
+
+
+def main() -> int:
+    make_botocore_importable()
+    binaries = pathlib.Path(sys.argv.pop(1)).resolve()
+    with Cluster(binaries, ADDRESSES, 8, (*WITH_DYNAMODB, *WITH_REDIS)) as Usage.cluster:
+        Usage.password = Usage.cluster.nodes[0].data_directory.parent / "password"
+        Usage.password.write_text(SECRET)
+        hashed = subprocess.check_output([binaries / "dynamoctl", "hash-password"], input=SECRET, text=True).strip()
+        grants = [{"permissions": ["riak_kv.get", "riak_kv.put"], "on": "any"}]
+        users = [{"name": name, "password_hash": hashed, "grants": grants} for name in ("http", "pb", "redis")]
+        everything = user("all", "read", "write") | {"password_hash": hashed}
+        everything["grants"].append({"permissions": ["riak_kv.list_keys"], "on": "any"})
+        require_signatures(Usage.cluster, *users, everything)
+        return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
