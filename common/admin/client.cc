@@ -102,8 +102,9 @@ Result<Backups> Client::GetBackups(const std::string& url) {
   return Ask("GET", "/backups?url=" + PercentEncode(url)).and_then(FromJson<Backups>);
 }
 
-Result<Safety> Client::GetSafety(const std::string& without) {
-  return Ask("GET", "/safety?condensed=true&without=" + PercentEncode(without)).and_then(FromJson<Safety>);
+Result<Safety> Client::GetSafety(const std::string& without, bool condensed) {
+  return Ask("GET", fmt::format("/safety?condensed={}&without={}", condensed, PercentEncode(without)))
+      .and_then(FromJson<Safety>);
 }
 
 Result<Plan> Client::GetPlan(const MemberOperation& staged) {

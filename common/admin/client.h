@@ -61,8 +61,9 @@ class Client {
   }
   // The backups in the folder or S3 bucket.
   Result<Backups> GetBackups(const std::string& url);
-  // Whether all data stays available without the node; empty: in the present state.
-  Result<Safety> GetSafety(const std::string& without);
+  // Whether all data stays available without the node; empty: in the present state. `condensed`: one N may stand for
+  // all others.
+  Result<Safety> GetSafety(const std::string& without, bool condensed = true);
   Result<Plan> GetPlan(const MemberOperation& staged);
   // The JSON of one table, or for an empty name that of the list.
   Result<std::string> GetTables(const std::string& name);

@@ -55,7 +55,7 @@ std::optional<std::vector<uint32_t>> PartitionsWithoutMajority(admin::Client& cl
                                                                const std::vector<admin::Member>& members) {
   if (std::ranges::all_of(members, [](const admin::Member& member) { return member.liveness == "alive"; }))
     return std::vector<uint32_t>();
-  const auto safety = client.GetSafety("");
+  const auto safety = client.GetSafety("", /*condensed=*/false);
   if (!safety) return std::nullopt;
   std::set<uint32_t> partitions;
   for (const admin::Safety::Partition& each : safety->partitions) {

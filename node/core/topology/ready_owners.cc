@@ -13,7 +13,11 @@ std::vector<PartitionSafety> SafetyOf(const Topology& topology, const std::set<N
                                       const std::set<NodeId>& without) {
   PreferenceLists lists(std::make_shared<const Topology>(topology));
   std::vector<PartitionSafety> weak;
-  for (const uint32_t n_val : NsInUse(topology)) {
+  std::set<uint32_t> n_vals;
+  for (const auto& [name, type] : topology.types) {
+    if (!type.deleted()) n_vals.insert(PlacedBy(type));
+  }
+  for (const uint32_t n_val : n_vals) {
     for (PartitionId partition = 0; partition < topology.partitions; ++partition) {
       const std::vector<NodeId>& owners = lists.For(partition, n_val).owners;
       PartitionSafety safety{partition, NAt(topology, partition, n_val), static_cast<uint32_t>(owners.size()), 0, 0};

@@ -83,9 +83,14 @@ TEST(Dynamoctl, StatusNamesTheNodeAndItsFullDisk) {
             std::string::npos);
   EXPECT_LT(status.out.find("\ntwo "), status.out.find("\nzwei ")) << "sorted by name";
   EXPECT_NE(Ctl({"status", "-o", "json", "--admin", node.endpoint()}).out.find("\"disk\":{"), std::string::npos);
-  answer("/safety",
-         R"({"partitions":[{"partition":3,"nVal":3,"owners":3,"ready":1},{"partition":4,"nVal":3,"owners":3},)"
-         R"({"partition":5,"nVal":2,"owners":2,"ready":1},{"partition":7,"nVal":3,"owners":3,"ready":2}]})");
+  node.server.Get("/safety", [](const httplib::Request& request, httplib::Response& response) {
+    // The condensed list would have only the smallest N of a partition.
+    EXPECT_NE(request.get_param_value("condensed"), "true");
+    response.set_content(
+        R"({"partitions":[{"partition":3,"nVal":3,"owners":3,"ready":1},{"partition":4,"nVal":3,"owners":3},)"
+        R"({"partition":5,"nVal":2,"owners":2,"ready":1},{"partition":7,"nVal":3,"owners":3,"ready":2}]})",
+        "application/json");
+  });
   EXPECT_NE(Ctl({"status", "--admin", node.endpoint()}).out.find("Majority MISSING in 2 partitions (3-4)"),
             std::string::npos);
 }

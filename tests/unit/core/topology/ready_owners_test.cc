@@ -34,6 +34,15 @@ TEST(SafetyOf, CountsOwnersWithoutOneMoreNode) {
   EXPECT_THAT(weak, Each(Field(&PartitionSafety::ready_without, 1u)));
 }
 
+TEST(SafetyOf, IgnoresADeletedType) {
+  Topology topology = ClusterOf(3, 16);
+  BucketType& single = topology.types["single"];
+  single.n_val = 1;
+  EXPECT_EQ(SafetyOf(topology, Nodes({1, 2, 3}), Nodes({1})).front().ready_without, 0u);
+  single.deleted_at = 5;
+  EXPECT_EQ(SafetyOf(topology, Nodes({1, 2, 3}), Nodes({1})).front().ready_without, 2u);
+}
+
 TEST(SafetyOf, SortsTheWeakestFirst) {
   const auto weak = SafetyOf(ClusterOf(6, 16), Nodes({1, 2, 3, 4, 5}), Nodes({1}));
   ASSERT_FALSE(weak.empty());
