@@ -33,7 +33,8 @@ from harness.nodes import REDIS_PORT, WITH_REDIS, Cluster, Node, wait_until
 from harness.redis_server import Client
 
 MIB = 1 << 20
-BUDGET_MIB, VALUE_BYTES, WRITES_PER_SECOND, FILES = 512, 100, 175, 15_000
+BUDGET_MIB, LARGE_NODE_BUDGET_MIB = 512, 2048
+VALUE_BYTES, WRITES_PER_SECOND, FILES = 100, 175, 15_000
 OPTIONS = (*WITH_REDIS, "--shards", "1", "--memory-budget-bytes", f"{BUDGET_MIB}MiB", "--hint-bytes-max", "0")
 
 
@@ -90,11 +91,11 @@ class Writer(threading.Thread):
 
 
 @contextlib.contextmanager
-def step(what: str, cluster: Cluster) -> Iterator[None]:
+def step(what: str, cluster: Cluster, budget_mib: int = BUDGET_MIB) -> Iterator[None]:
     began = time.monotonic()
     yield
     peak = max(node.peak_mib() for node in cluster.nodes)
-    print(f"{what}: {time.monotonic() - began:.0f} s; the peak of memory is {peak} of {BUDGET_MIB} MiB", flush=True)
+    print(f"{what}: {time.monotonic() - began:.0f} s; the peak of memory is {peak} of {budget_mib} MiB", flush=True)
 
 
 def join(cluster: Cluster, addresses: list[str]) -> None:
@@ -176,11 +177,11 @@ def partition(binaries: pathlib.Path, keys: int, outage_seconds: float, old: pat
 
 def node(binaries: pathlib.Path, gigabytes: float, seconds: float) -> int:
     value_bytes = 4096
-    options = ("--memory-budget-bytes", f"{BUDGET_MIB}MiB", "--sst-file-bytes", str(int(gigabytes * 1e9 / FILES)))
+    options = ("--memory-budget-bytes", f"{LARGE_NODE_BUDGET_MIB}MiB", "--sst-file-bytes", str(int(gigabytes * 1e9 / FILES)))
     with Cluster(binaries, ["127.0.15.9"], options=options) as cluster:
         only, keys = cluster.nodes[0], int(gigabytes * 1e9 / value_bytes)
         sized, began = ("--value-bytes", str(value_bytes), "--warm-up", "0"), time.monotonic()
-        with step(f"the node takes {keys} keys", cluster):
+        with step(f"the node takes {keys} keys", cluster, LARGE_NODE_BUDGET_MIB):
             stores.store_of(binaries, [only], keys=keys).run(100, *sized, "--seconds", "0.1")
         rate = keys / (time.monotonic() - began) / 2
         print(f"tables: {only.table_bytes() / 1e9:.1f} GB in {len(list(only.data_directory.rglob('*.sst')))} files", flush=True)
@@ -189,7 +190,7 @@ def node(binaries: pathlib.Path, gigabytes: float, seconds: float) -> int:
         only.start()
         wait_until(only.is_ready)
         print(f"a start after a kill: {time.monotonic() - began:.1f} s", flush=True)
-        with step("writes", cluster):
+        with step("writes", cluster, LARGE_NODE_BUDGET_MIB):
             outcome = stores.store_of(binaries, [only], keys=keys).run(0, *sized, "--no-load", "--seconds", str(seconds), "--rate", str(rate))
     print(f"{rate:.0f} writes a second: {outcome['writes']}; {outcome['errors']} have failed")
     return 1 if outcome["errors"] else 0
