@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "node/api/redis/redis_session.h"
+#include "node/api/usage/metered_env.h"
 #include "node/core/redis/resp_writer.h"
 
 namespace dynamo {
@@ -29,14 +30,16 @@ constexpr std::chrono::seconds kNotReadingAfter{2};
 struct RedisLink {
   RedisLink(std::shared_ptr<Connection> socket, ApiEnv api, RedisShard* shard)
       : connection(std::move(socket)),
-        env(std::move(api)),
+        metered(std::move(api)),
         session(&env, shard,
                 {connection->stream().Client(), connection->stream().secured(),
-                 [this] { return connection->stream().PeerHasClosed(); }}),
+                 [this] { return connection->stream().PeerHasClosed(); },
+                 [this](std::string_view user) { metered.SetUser(user); }}),
         read_ended(*env.scope) {}
 
   std::shared_ptr<Connection> connection;
-  ApiEnv env;
+  usage::MeteredEnv metered;
+  const ApiEnv& env = metered.env();
   RedisSession session;
   std::array<char, kReadBytes> received{};
   size_t ahead_bytes_max = 0;  // Of the session, while a write is blocked.

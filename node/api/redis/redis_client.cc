@@ -13,12 +13,12 @@ constexpr std::pair<redis::Rights, Permission> kPermissionsOfRights[] = {{redis:
 }  // namespace
 
 RedisClient::RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_end)
-    : metered(*api),
+    : env(api),
       shard(shared),
       peer(std::move(other_end)),
       close(api->clock, &peer.has_gone),
-      keys(env),
-      holds(env),
+      keys(api),
+      holds(api),
       replies(api->limits.response_memory),
       id(api->random->rng().Next() >> 16) {}
 

@@ -18,7 +18,6 @@
 #include "node/api/redis/redis_metrics.h"
 #include "node/api/redis/redis_reply_budget.h"
 #include "node/api/redis/redis_scripts.h"
-#include "node/api/usage/metered_env.h"
 #include "node/core/redis/commands.h"
 
 namespace dynamo {
@@ -52,6 +51,7 @@ struct RedisPeer {
   std::string address;
   bool secured = false;                                   // By TLS.
   std::function<bool()> has_gone = [] { return false; };  // Whether it has closed the connection.
+  std::function<void(std::string_view user)> on_login = [](std::string_view) {};
 };
 
 // A command of a client on its way to the reply.
@@ -98,8 +98,7 @@ struct RedisClient {
   // As for a new connection.
   void Reset();
 
-  usage::MeteredEnv metered;
-  const ApiEnv* env = &metered.env();
+  const ApiEnv* env;
   RedisShard* shard;
   RedisPeer peer;
   RedisCloseWatch close;
