@@ -285,7 +285,7 @@ Async<Result<Reaper::Found>> Reaper::Find(std::span<const KeyPtr>* keys) {
 }
 
 void Reaper::Examine(const KeyPtr& key, const Bytes& stored, Found* found) {
-  if (!shard_->IsOwner(shard_->self, *key) || groups_->IsNeededReceipt(key->key)) return;
+  if (groups_->IsNeededReceipt(key->key)) return;
   const bool by_content = MergeMethodOf(stored) == MergeMethod::kByContent;
   const Result<Object> object = by_content ? Object() : DecodeToReap(*shard_, key->key, stored);
   const WallMicros now = shard_->CorrectedWallTime();
@@ -294,6 +294,8 @@ void Reaper::Examine(const KeyPtr& key, const Bytes& stored, Found* found) {
   if (object && !object->deleted() && std::ranges::any_of(object->siblings, &Sibling::tombstone))
     OnTombstoneBesideValue(key->partition);
   if (by_content ? HasValue(stored) : !object || !IsWorthReaping(*object, any)) return;
+  // This node may own the key again before it has deleted its copy, and no write would list the key then.
+  if (!shard_->IsOwner(shard_->self, *key)) return shard_->journal.List(*key, Reapable::kWhenOld);
   if (!by_content && !IsWorthReaping(*object, old)) return shard_->journal.List(*key, Reapable::kWhenOld);
   if (lead_of(key->key.type) != Lead::kThisSite) return KeepListed(*key, Reapable::kWhenOld);
   if (by_content || object->deleted()) {
