@@ -227,8 +227,7 @@ Result<Found> ObjectClient::Get(const ObjectName& name, const Query& query) {
     auto value = ValueFrom(reply->headers, std::move(reply->body), sender);
     if (!value) return Fail(value.error());
     found.values.push_back(std::move(*value));
-  }
-  if (reply->status == 300) {
+  } else if (reply->status == 300) {
     auto values = ParseMultipart(reply->body, BoundaryOf(reply->header("Content-Type")), sender);
     if (!values) return Fail(values.error());
     found.values = std::move(*values);
