@@ -526,7 +526,7 @@ testEachWay('has a page for each member', async (url) => {
   assert.match(await fact(page, 'Version'), /^\d+\.\d+/);
   assert.match(await fact(page, 'Up since'), /\(\d+ (s|min)\)$/);
   assert.match(await fact(page, 'Memory'), /^[\d.]+ [MG]iB$/);
-  assert.match(await fact(page, 'Data'), /B in tables/);
+  assert.match(await fact(page, 'Data'), /B in files/);
   const client = connect(6379, cluster.address(2));
   await see(page, '1 Redis').finally(() => client.destroy());
   await shootLightAndDark(page, 'member');
