@@ -87,8 +87,12 @@ def rows_of(top: Json) -> list[Json]:
     return list(top["tables"] + top["types"])
 
 
-def busiest(top: Json) -> str:
-    return str(max(rows_of(top), key=lambda row: row["inProgress"], default={"name": ""})["name"])
+def is_first(name: str, top: Json) -> bool:
+    """In its list. A bucket type must also have more requests in progress or more units than the victim, which is in another list."""
+    victim = next(row for row in top["tables"] if row["name"] == "victim")
+    exceeds = any(row["inProgress"] > victim["inProgress"] or row["perSecond"]["readUnits"] > victim["perSecond"]["readUnits"]
+                  for row in top["types"][:1] if row["name"] == name)  # fmt: skip
+    return exceeds or top["tables"][0]["name"] == name
 
 
 def main() -> int:
@@ -102,15 +106,15 @@ def main() -> int:
         loads.bench("dynamodb", "scanned", keys=10_000)
         cases: list[tuple[str, Callable[[], AbstractContextManager[None]], Callable[[Json], bool]]] = [
             ("one key from 1,500 connections", loads.bench("dynamodb", "hot", keys=1, reads=0, connections=1500),
-             lambda seen: busiest(seen) == "hot" and seen["hotKeys"][0].get("table") == "hot"),
-            ("16 Scans", lambda: repeating(16, TableClient, lambda client: client.send("Scan", scan)), lambda seen: busiest(seen) == "scanned"),
+             lambda seen: is_first("hot", seen) and seen["hotKeys"][0].get("table") == "hot"),
+            ("16 Scans", lambda: repeating(16, TableClient, lambda client: client.send("Scan", scan)), lambda seen: is_first("scanned", seen)),
             ("items of 400 KB", loads.bench("dynamodb", "large", keys=50, reads=0, value_bytes=400_000, connections=32),
-             lambda seen: busiest(seen) == "large"),
+             lambda seen: is_first("large", seen)),
             ("an index", lambda: building_an_index("scanned"), lambda seen: any(task["index"] == "by-tag" for task in seen["tasks"])),
             ("long scripts", lambda: repeating(16, Client, lambda client: client.call(b"EVAL", SCRIPT, b"1", b"key")),
-             lambda seen: busiest(seen) == "redis"),
+             lambda seen: is_first("redis", seen)),
             ("large objects", loads.bench("riak", "large", keys=10, reads=100, value_bytes=4 << 20, connections=16),
-             lambda seen: busiest(seen) == "lww"),
+             lambda seen: is_first("lww", seen)),
         ]  # fmt: skip
         longest = 0.0
         with loads.bench("dynamodb", "victim", keys=1000, rate=100)():

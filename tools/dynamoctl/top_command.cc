@@ -21,7 +21,7 @@ using admin::Usage;
 
 struct TopOptions {
   std::string table;
-  std::string sort = "in-progress";
+  std::string sort = "load";  // The order of the answer.
   size_t limit = 10;
 };
 
@@ -127,8 +127,10 @@ Status ShowTop(const Settings& settings, const TopOptions& options) {
   Result<TableTasks> running = client.GetTables(options.table).and_then(admin::FromJson<TableTasks>);
   if (!running && !options.table.empty() && running.error().code == Errc::kNotFound) return Fail(running.error());
 
-  for (std::vector<Usage::Row>* rows : {&usage->tables, &usage->types, &usage->users})
+  for (std::vector<Usage::Row>* rows : {&usage->tables, &usage->types, &usage->users}) {
+    if (options.sort == "load") break;
     std::ranges::sort(*rows, std::greater(), [&](const Usage::Row& row) { return RankOf(row, options.sort); });
+  }
   if (settings.json()) {
     boost::json::value all = admin::ToJson(*usage);
     if (running) all.get_object()["tasks"] = admin::ToJson(running->tasks);
@@ -155,7 +157,7 @@ void AddTopCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
                       ->callback([=] { *chosen = [=] { return ShowTop(*settings, *options); }; });
   RefuseEmpty(top->add_option("--table", options->table, "Show only this table"));
   top->add_option("--sort", options->sort, "Order of tables, types and users")
-      ->check(CLI::IsMember({"in-progress", "requests", "units", "errors"}))
+      ->check(CLI::IsMember({"load", "in-progress", "requests", "units", "errors"}))
       ->capture_default_str();
   top->add_option("--limit", options->limit, "Maximum number of lines in each part of the text")
       ->check(CLI::PositiveNumber)

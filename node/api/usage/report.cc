@@ -12,6 +12,13 @@ namespace {
 
 using admin::Usage;
 
+// The requests of a victim pile up, too. Those of the cause are more, or larger.
+double UnitsInProgress(const Usage::Row& row) {
+  const admin::Rates& rates = row.per_second;
+  const double requests = rates.reads + rates.writes, units = rates.read_units + rates.write_units;
+  return row.in_progress * (units > requests ? units / requests : 1);
+}
+
 std::vector<Usage::Row> SumOfRows(std::span<const Report> reports, Kind kind) {
   std::map<std::string_view, std::pair<Usage::Row, Tally>> sums;
   for (const Report& report : reports) {
@@ -28,7 +35,7 @@ std::vector<Usage::Row> SumOfRows(std::span<const Report> reports, Kind kind) {
     const auto& [row, tally] = sum;
     rows.push_back({std::string(name), row.per_second, row.in_progress, tally.QuantileUs(0.5), tally.QuantileUs(0.99)});
   }
-  std::ranges::sort(rows, std::greater(), &Usage::Row::in_progress);
+  std::ranges::sort(rows, std::greater(), UnitsInProgress);
   return rows;
 }
 

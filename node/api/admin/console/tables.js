@@ -42,9 +42,10 @@ function listView(all, changed) {
     changed();
   };
   const usage = new Map(known.usage?.tables?.map((one) => [one.name, one]));
-  const busy = (name) => usage.get(name)?.inProgress ?? -1;
+  const ranks = new Map([...usage.keys()].map((name, i) => [name, i]));
+  const rank = (name) => ranks.get(name) ?? ranks.size;
   const names = all.filter((name) => name.toLowerCase().includes(chosen.filter.trim().toLowerCase()));
-  if (chosen.order === 'busy') names.sort((a, b) => busy(b) - busy(a));
+  if (chosen.order === 'busy') names.sort((a, b) => rank(a) - rank(b));
   const first = chosen.first < names.length ? chosen.first : 0;
   const page = names.slice(first, first + kPageTables);
   describeTables(page);
