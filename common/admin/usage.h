@@ -67,7 +67,7 @@ struct Usage {
     void Visit(auto& v) { v("perSecond", per_second), v("percentile99Us", percentile_99_us); }
   };
 
-  std::vector<Row> tables, types, users;   // Those with the most requests in progress first.
+  std::vector<Row> tables, types, users;   // Those with the most capacity units in progress first.
   std::vector<HotKey> hot_keys;            // The hottest first.
   std::vector<SlowRequest> slow_requests;  // The latest first.
   std::vector<Interval> history;           // Of the table that was asked for: ten seconds each, the latest first.
