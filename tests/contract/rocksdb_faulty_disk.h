@@ -34,6 +34,8 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
   std::atomic<bool> fail_appends{false};
   std::atomic<bool> fail_reads{false};
   std::atomic<bool> full{false};
+  // Only tables find no space.
+  std::atomic<bool> full_for_tables{false};
   // With `full`: a quota is exceeded, while the file system has free space.
   std::atomic<bool> quota{false};
   // The free space that it reports unless `full` is set.
@@ -184,7 +186,7 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
     IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                     rocksdb::IODebugContext* debug) override {
       if (disk_->frozen_) return Gone();
-      if (disk_->full) return disk_->NoSpace();
+      if (disk_->full || (disk_->full_for_tables && path_.ends_with(".sst"))) return disk_->NoSpace();
       if (disk_->fail_appends) return IOStatus::IOError("injected append failure");
       IOStatus appended = target()->Append(data, options, debug);
       if (appended.ok()) disk_->Change(path_, [&](FileState& state) { state.written += data.size(); });

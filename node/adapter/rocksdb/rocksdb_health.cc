@@ -51,11 +51,15 @@ void StoreHealth::set_on_read_only(std::function<void()> call) {
   on_read_only_ = std::move(call);
 }
 
-void StoreHealth::MarkRecovered() {
+void StoreHealth::MarkResumed() {
   std::lock_guard lock(mutex_);
   out_of_space_.store(false, std::memory_order_release);
   log_torn_.store(false, std::memory_order_release);
-  if (!read_only_.exchange(false)) return;
+}
+
+void StoreHealth::MarkRecovered() {
+  std::lock_guard lock(mutex_);
+  if (out_of_space() || !read_only_.exchange(false)) return;
   read_only_gauge_->Set(0);
   log_.Warn("storage_writable_again");
 }
@@ -72,8 +76,9 @@ void StoreHealth::OnIOError(const rocksdb::IOErrorInfo& info) {
   const std::string why = fmt::format("{}: {}", info.file_path, info.io_status.ToString());
   // Without space at a sync, earlier writes may be lost.
   if (!IsOutOfSpace(info.io_status) || Syncs(info.operation)) return Stop(why);
+  // For other files, the background error that follows says whether RocksDB stops writing.
+  if (!info.file_path.ends_with(".log")) return MarkReadOnly(why);
   MarkOutOfSpace(why);
-  if (!info.file_path.ends_with(".log")) return;
   std::lock_guard lock(mutex_);
   log_torn_.store(true, std::memory_order_release);
 }
@@ -86,6 +91,12 @@ void StoreHealth::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocks
 void StoreHealth::Classify(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) {
   const std::string why = error->ToString();
   using Reason = rocksdb::BackgroundErrorReason;
+  if (IsOutOfSpace(*error) && reason == Reason::kCompaction) {
+    // Otherwise RocksDB would stop its flushes, too, and soon store no vote, without which no consistent key is read.
+    *error = rocksdb::Status::OK();
+    compaction_lacked_space_.store(true);
+    return MarkReadOnly(why);
+  }
   if (IsOutOfSpace(*error)) {
     // RocksDB treats two cases as fatal: no space for the next log file, because buffered records might be lost,
     // and an exceeded quota, which it does not recognise. Our records are not buffered: each write goes to the

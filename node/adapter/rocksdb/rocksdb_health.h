@@ -16,7 +16,7 @@ namespace dynamo {
 
 // Classifies errors where they occur:
 //  - no space: the store is read-only until MarkRecovered, as it is when little space is left and RocksDB itself
-//    still writes;
+//    still writes. A compaction that lacks space gives back what it has taken, so RocksDB goes on writing;
 //  - another failed write or sync: calls `stop`, once. After a failed fsync the kernel may have dropped the pages,
 //    and a second fsync would report success: only a restart reads what is really on the disk;
 //  - corruption or a failed read in a compaction: RocksDB rejects all writes from then on. Calls `stop` if the next
@@ -29,8 +29,10 @@ class StoreHealth final : public rocksdb::EventListener {
 
   // The free space is below the reserve, so only writes that need no space pass.
   bool low_on_space() const { return read_only_.load(std::memory_order_acquire); }
-  // RocksDB itself ran out of space.
+  // RocksDB itself ran out of space, and writes nothing until it is resumed.
   bool out_of_space() const { return out_of_space_.load(std::memory_order_acquire); }
+  // Whether a compaction has run out of space since the last call.
+  bool TakeCompactionLackedSpace() { return compaction_lacked_space_.exchange(false); }
   // The last record in RocksDB's log is incomplete.
   bool log_torn() const { return log_torn_.load(std::memory_order_acquire); }
   bool stopped() const { return stopped_.load(std::memory_order_acquire); }
@@ -48,8 +50,10 @@ class StoreHealth final : public rocksdb::EventListener {
   void set_on_read_only(std::function<void()> call);
   void MarkReadOnly(const std::string& why);
   void MarkOutOfSpace(const std::string& why);
-  // May be called too early: RocksDB reports an error before it records it, and resuming in between has no effect.
-  // The next rejected write then marks the store again.
+  // Ends out_of_space. May be called too early: RocksDB reports an error before it records it, and resuming in between
+  // has no effect. The next rejected write then marks the store again.
+  void MarkResumed();
+  // Ends low_on_space, unless the store is out of space.
   void MarkRecovered();
   void Stop(const std::string& why);
 
@@ -70,7 +74,7 @@ class StoreHealth final : public rocksdb::EventListener {
   std::function<void()> on_read_only_;  // Guarded by mutex_, like the next member.
   std::vector<std::function<void()>> once_writers_go_;
   std::atomic<bool> read_only_{false}, out_of_space_{false}, log_torn_{false};  // Changed under mutex_.
-  std::atomic<bool> stopped_{false}, refuses_writes_{false};
+  std::atomic<bool> stopped_{false}, refuses_writes_{false}, compaction_lacked_space_{false};
   Gauge* read_only_gauge_;
   Gauge* failed_gauge_;
 };

@@ -100,7 +100,7 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
 
   SyncerSettings& syncing = settings_.syncer;
   if (syncing.free_bytes_min == 0) syncing.free_bytes_min = kWriteBuffersMax * settings_.memory.write_buffer_bytes;
-  syncer_ = std::make_unique<RocksdbSyncer>(syncing, db_.get(), health_.get(), &log_watch_, metrics);
+  syncer_ = std::make_unique<RocksdbSyncer>(syncing, db_.get(), families_, health_.get(), &log_watch_, metrics);
   health_->set_on_read_only([syncer = syncer_.get()] { syncer->Wake(); });
   syncer_->Wake();  // The store may already be read-only.
   compactor_ = std::make_unique<RocksdbCompactor>(settings_.compactor_pause, db_.get(), families_, health_.get(),

@@ -15,10 +15,12 @@ constexpr std::chrono::milliseconds kSpaceCheckInterval(100);
 
 }  // namespace
 
-RocksdbSyncer::RocksdbSyncer(SyncerSettings settings, rocksdb::DB* db, StoreHealth* health, const LogWatch* watch,
-                             Metrics* metrics)
+RocksdbSyncer::RocksdbSyncer(SyncerSettings settings, rocksdb::DB* db,
+                             std::vector<rocksdb::ColumnFamilyHandle*> families, StoreHealth* health,
+                             const LogWatch* watch, Metrics* metrics)
     : settings_(settings),
       db_(db),
+      families_(std::move(families)),
       health_(health),
       watch_(watch),
       sync_latency_(&metrics->histogram("dynamo_storage_sync_seconds", "Duration of a sync of the write-ahead log")),
@@ -97,6 +99,7 @@ void RocksdbSyncer::Run() {
     }
     lock.unlock();
     TryRecover();
+    PauseOrContinueCompactions();
     lock.lock();
     next_recovery_ = Clock::now() + settings_.recovery_interval;
   }
@@ -154,8 +157,27 @@ void RocksdbSyncer::CheckSpace() {
 
 void RocksdbSyncer::TryRecover() {
   const std::optional<uint64_t> free = FreeBytes();
-  if (free && *free < 2 * settings_.free_bytes_min) return;
-  if (!health_->out_of_space()) return health_->MarkRecovered();
+  uint64_t to_flush = 0;
+  db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &to_flush);
+  const uint64_t writable_from = 2 * settings_.free_bytes_min;
+  // A store that stays read-only still stores votes and the topology once it is resumed.
+  if (health_->out_of_space() && (!free || *free >= std::min(writable_from, to_flush + settings_.free_bytes_min / 4)))
+    Resume();
+  if (!free || *free >= writable_from) health_->MarkRecovered();
+}
+
+// RocksDB would try the compaction again each second, and fill the disk each time.
+void RocksdbSyncer::PauseOrContinueCompactions() {
+  const bool was_paused = compactions_paused_until_.has_value();
+  if (health_->TakeCompactionLackedSpace()) compactions_paused_until_ = Clock::now() + settings_.compaction_pause;
+  if (!health_->low_on_space() || Clock::now() >= compactions_paused_until_) compactions_paused_until_.reset();
+  if (was_paused == compactions_paused_until_.has_value()) return;
+  // It fails only to record the change in a file that no start reads.
+  for (rocksdb::ColumnFamilyHandle* family : families_)
+    db_->SetOptions(family, {{"disable_auto_compactions", was_paused ? "false" : "true"}}).PermitUncheckedError();
+}
+
+void RocksdbSyncer::Resume() {
   uint64_t in_memory = 0;
   db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kNumEntriesActiveMemTable, &in_memory);
   if (health_->log_torn() && in_memory == 0) {
@@ -169,7 +191,7 @@ void RocksdbSyncer::TryRecover() {
     health_->Stop(fmt::format("there is space again, but RocksDB does not resume within {} s",
                               std::chrono::duration_cast<std::chrono::seconds>(settings_.recovery_max).count()));
   }
-  if (resumed.get().ok()) health_->MarkRecovered();
+  if (resumed.get().ok()) health_->MarkResumed();
 }
 
 }  // namespace dynamo

@@ -30,6 +30,8 @@ struct SyncerSettings {
   // Time limit for becoming writable once there is space. After it the process stops, and its next start replays
   // the log.
   Duration recovery_max = std::chrono::minutes(1);
+  // After a compaction has run out of space, none is tried for so long, unless the store becomes writable.
+  Duration compaction_pause = std::chrono::minutes(5);
   // With less free space the store is read-only, so that flushes and compactions, which can free space, still
   // work. It is writable again at twice this value. Zero: the size of all write buffers, which the next start may
   // have to flush at once.
@@ -40,7 +42,8 @@ struct SyncerSettings {
 class RocksdbSyncer {
  public:
   // The database, the health object and the watch must outlive the syncer.
-  RocksdbSyncer(SyncerSettings settings, rocksdb::DB* db, StoreHealth* health, const LogWatch* watch, Metrics* metrics);
+  RocksdbSyncer(SyncerSettings settings, rocksdb::DB* db, std::vector<rocksdb::ColumnFamilyHandle*> families,
+                StoreHealth* health, const LogWatch* watch, Metrics* metrics);
   // Finishes a running sync; drops waiting requests.
   ~RocksdbSyncer();
   RocksdbSyncer(const RocksdbSyncer&) = delete;
@@ -69,9 +72,12 @@ class RocksdbSyncer {
   std::optional<uint64_t> FreeBytes();
   void CheckSpace();
   void TryRecover();
+  void Resume();
+  void PauseOrContinueCompactions();
 
   const SyncerSettings settings_;
   rocksdb::DB* const db_;
+  const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   StoreHealth* const health_;
   const LogWatch* const watch_;
   Histogram* sync_latency_;
@@ -88,6 +94,7 @@ class RocksdbSyncer {
 
   // Used by the thread only.
   Clock::time_point next_space_check_{};
+  std::optional<Clock::time_point> compactions_paused_until_;
   Clock::time_point next_idle_check_ = Clock::now() + settings_.idle_check_interval;
   std::thread thread_;
 };

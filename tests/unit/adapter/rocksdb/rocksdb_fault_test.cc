@@ -275,12 +275,45 @@ TEST_P(RocksdbFull, DuringAFlushDoesNotStopTheProcess) {
   EXPECT_EQ(fixture_.stopped(), "");
 }
 
-TEST_F(RocksdbFault, RecoversAfterAPrematureMarkRecovered) {
+TEST_P(RocksdbFull, DuringACompactionStillStoresVotes) {
+  for (const char* value : {"old", "new"}) {
+    ASSERT_TRUE(Put("a", value) && Put("z", value));
+    fixture_.Flush();
+  }
+  rocksdb::DB& db = fixture_.store().db();
+  rocksdb::ColumnFamilyHandle* const objects = fixture_.store().family(ColumnFamily::kObjects);
+  disk_->free_bytes = 1;
+  disk_->full_for_tables = true;
+  ASSERT_FALSE(db.CompactRange({}, objects, nullptr, nullptr).ok());
+  EXPECT_EQ(Put("k", "v").error().code, Errc::kReadOnly);
+  const Result<WriteSequence> vote = shard().Put(ColumnFamily::kMeta, "promise", "v");
+  ASSERT_TRUE(vote) << vote.error().message;
+  EXPECT_TRUE(shard().Run(shard().storage().Sync(*vote)));
+  Await([&] { return db.GetOptions(objects).disable_auto_compactions; });
+
+  disk_->full_for_tables = false;
+  disk_->free_bytes = uint64_t{1} << 40;
+  Await([&] { return Put("k", "v").has_value() && !db.GetOptions(objects).disable_auto_compactions; });
+  EXPECT_EQ(fixture_.stopped(), "");
+}
+
+TEST_F(RocksdbFault, StoresVotesAgainOnceAFlushFits) {
+  ASSERT_TRUE(Put("k", "v"));
+  disk_->free_bytes = kWriteBuffersMax * fixture_.settings().memory.write_buffer_bytes - 1;
+  disk_->full = true;
+  ASSERT_FALSE(Put("during", "v"));
+  disk_->full = false;
+  Await([&] { return shard().Put(ColumnFamily::kMeta, "promise", "v").has_value(); });
+  EXPECT_EQ(Put("k", "w").error().code, Errc::kReadOnly);
+  EXPECT_EQ(Read("k"), "v");
+}
+
+TEST_F(RocksdbFault, RecoversAfterAPrematureMarkResumed) {
   ASSERT_TRUE(Put("k", "v"));
   disk_->full = true;
   rocksdb::FlushOptions options;
   ASSERT_FALSE(fixture_.store().db().Flush(options, fixture_.store().family(ColumnFamily::kObjects)).ok());
-  fixture_.store().health().MarkRecovered();
+  fixture_.store().health().MarkResumed();
   disk_->full = false;
   Await([&] { return Put("k", "v").has_value(); });
   EXPECT_EQ(fixture_.stopped(), "");
