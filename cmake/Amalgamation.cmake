@@ -3,7 +3,8 @@
 
 add_library(dynamo_amalgamation STATIC)
 set_target_properties(dynamo_amalgamation PROPERTIES UNITY_BUILD OFF)
-target_link_libraries(dynamo_amalgamation PRIVATE dynamo_node)
+# A program that needs a part of a unit gets all of it, and so needs RocksDB's options for the linker.
+target_link_libraries(dynamo_amalgamation PRIVATE dynamo_node INTERFACE dynamo_rocksdb)
 add_dependencies(dynamo_amalgamation generated)
 
 # dynamo_amalgamate(<unit> <layers>...): moves the sources of the layers into one unit. Generated sources stay.
