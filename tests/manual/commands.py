@@ -26,25 +26,10 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SECONDS_EACH = 600
-# The pages, each with the command that it tells the reader to run before.
-PAGES = {
-    "README.md": "",
-    "docs/installation.md": "",
-    "docs/security.md": "",
-    "docs/sites.md": "",
-    "docs/data-model.md": "./quickstart",
-    "docs/consistent.md": "./quickstart",
-    "docs/clients.md": "./quickstart",
-    "docs/redis.md": "./quickstart",
-    "docs/dynamodb.md": "./quickstart",
-    "docs/usage.md": "./quickstart",
-    "docs/dynamodb-transactions.md": "./quickstart",
-    "docs/moving-data.md": "./quickstart",
-    "docs/configuration.md": "./quickstart",
-    "docs/operations.md": "./quickstart",
-    "docs/backup.md": "./quickstart",
-    "docs/admin-api.md": "./quickstart",
-}
+# These pages start their own nodes. All others tell the reader to run ./quickstart first.
+WITH_OWN_NODES = ("README.md", "docs/installation.md", "docs/security.md", "docs/sites.md")
+# tests/kubernetes runs the commands of these pages.
+ON_KUBERNETES = ("docs/kubernetes.md", "docs/reference/kubernetes.md", "docs/monitoring.md", "docs/production.md")
 BLOCK = re.compile(
     r"(?:^<!-- (?P<comment>.*?) -->\n+)?^```sh\n(?P<commands>.*?)^```\n(?:\n*^```text\n(?P<output>.*?)^```\n)?",
     re.MULTILINE | re.DOTALL,
@@ -87,6 +72,12 @@ def blocks_of(page: str) -> list[Block]:
     return blocks
 
 
+def pages_with_commands() -> list[str]:
+    paths = [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md")), *sorted(ROOT.glob("docs/reference/*.md"))]
+    pages = [str(path.relative_to(ROOT)) for path in paths]
+    return [page for page in pages if page not in ON_KUBERNETES and blocks_of(page)]
+
+
 def link_tree(directory: pathlib.Path, build: pathlib.Path) -> None:
     for path in ROOT.iterdir():
         if path.name not in ("quickstart", "quickstart-data", "build"):
@@ -104,7 +95,8 @@ def follow(page: str, blocks: list[Block], build: pathlib.Path) -> str:
         tree, log = pathlib.Path(scratch) / "tree", pathlib.Path(scratch) / "log"
         tree.mkdir()
         link_tree(tree, build)
-        script = f"ip link set lo up\ncd {tree}\n{PAGES[page]} >&2\n"
+        before = "true" if page in WITH_OWN_NODES else "./quickstart"
+        script = f"ip link set lo up\ncd {tree}\n{before} >&2\n"
         for number, block in enumerate(blocks):
             script += f"exec >{scratch}/{number}\n{block.commands}"
         as_root = [] if os.geteuid() == 0 else ["--map-root-user"]
@@ -117,13 +109,13 @@ def follow(page: str, blocks: list[Block], build: pathlib.Path) -> str:
             if not block.matches(output):
                 return f"{block.commands}printed\n{output}\nand not\n{block.output}"
         if done.returncode != 0:
-            return f"{blocks[len(outputs) - 1].commands if outputs else PAGES[page]}failed:\n{log.read_text(errors='replace')[-5000:]}"
+            return f"{blocks[len(outputs) - 1].commands if outputs else before}failed:\n{log.read_text(errors='replace')[-5000:]}"
     return ""
 
 
 def main(build: str, *pages: str) -> int:
     failed = 0
-    for page in pages or PAGES:
+    for page in pages or pages_with_commands():
         blocks = blocks_of(page)
         wrong = follow(page, blocks, pathlib.Path(build).resolve()) if blocks else "no commands found"
         print(f"{page}: {wrong or f'ok, blocks: {len(blocks)}'}", flush=True)
