@@ -27,7 +27,9 @@ namespace {
 
 constexpr char kLeaseName[] = "dynamo-operator";
 constexpr Duration kBackoffMax = std::chrono::minutes(1);
-// A node or a backup storage that does not answer holds up one of them.
+// A node or a backup storage that does not answer holds up one of them. One cluster thus delays only its own resources,
+// and it takes four clusters to delay all others. If the operator watches all namespaces, two clusters can delay their
+// namespace, and three namespaces all others.
 constexpr int kWorkersOfAKind = 8, kWorkersForANamespace = 3, kWorkersForACluster = 2;
 // Timeouts for requests to the Lease. They must end within the 5 s between the end of this
 // leadership and the beginning of the next one.
@@ -159,7 +161,8 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
   if (cluster.operator_namespace.empty()) cluster.operator_namespace = own_namespace;
   cluster.cluster_domain = ClusterDomainIn(ReadSmallFile("/etc/resolv.conf").value_or(""));
   ClusterReconciler reconciler(client->get(), &events, log, &metrics, cluster, RandomUuid);
-  // The clusters of one namespace leave half of the workers to the others, if there can be others.
+  // The clusters of one namespace leave half of the workers to the others, if there can be others. Two namespaces whose
+  // pods answer slowly can thus delay all clusters.
   const int workers_for_a_namespace = options.watch_namespace.empty() ? std::max(1, options.workers / 2) : 0;
   kube::WorkQueue queue(&clock, &metrics,
                         {"dynamocluster", std::chrono::milliseconds(5), kBackoffMax, workers_for_a_namespace});

@@ -35,7 +35,8 @@ spec: {{accessModes: [ReadWriteMany], storageClassName: shared, resources: {{req
 
 def run_schedule(kube: Kubernetes) -> None:
     """Applies the resources of the page. The schedule is due each minute instead of each night."""
-    schedule, restore, copy = RESOURCE.findall(PAGE.read_text())
+    schedule, table, restore, copy = RESOURCE.findall(PAGE.read_text())
+    kube.kubectl("apply", "--dry-run=server", "--filename", "-", stdin=table)  # This cluster has no tables.
     kube.apply(schedule.replace("0 2 * * *", "* * * * *"))
     wait_for("a complete backup", 150, lambda: kube.kubectl("get", "dynbs/demo-nightly", "--output=jsonpath={.status.lastComplete}"))
     kube.kubectl("patch", "dynbs/demo-nightly", "--type=merge", "--patch", '{"spec": {"suspend": true}}')

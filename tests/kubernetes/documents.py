@@ -1,4 +1,4 @@
-"""Runs the commands of docs/kubernetes.md and docs/monitoring.md as written, and those of docs/backup.md for Kubernetes."""
+"""Runs the commands of docs/kubernetes.md, its reference and docs/monitoring.md as written, and those of docs/backup.md for Kubernetes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import replacement
 from kubernetes import HERE, Failed, Kubernetes, wait_for
 
 ROOT = HERE.parent.parent
-PAGES = ("docs/kubernetes.md", "docs/monitoring.md")
+PAGES = ("docs/kubernetes.md", "docs/reference/kubernetes.md", "docs/monitoring.md")
 NAMESPACE = registry.NAMESPACE
 CLUSTER_NAMESPACE = "dynamo-demo"
 BLOCK = re.compile(r"^```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)

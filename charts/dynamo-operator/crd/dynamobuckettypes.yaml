@@ -26,7 +26,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "DynamoBucketType is a bucket type of a DynamoCluster. Deleting it keeps the type, which nodes cannot delete."
+          description: "DynamoBucketType is a bucket type of a DynamoCluster. Deleting it keeps the type."
           required: [spec]
           # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
           # So each object preserves such a field, and its first rule counts the fields.

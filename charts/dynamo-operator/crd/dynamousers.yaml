@@ -62,7 +62,7 @@ spec:
                 grants:
                   type: array
                   maxItems: 100
-                  description: "What the user may do; see docs/security.md. Without grants: ping, and read /stats."
+                  description: "What the user may do; see docs/reference/security.md. Without grants: ping, and read /stats."
                   items:
                     type: object
                     description: Permissions on a bucket type or bucket.

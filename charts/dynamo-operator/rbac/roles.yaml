@@ -1,4 +1,4 @@
-# Permissions of the operator in a namespace that it manages. docs/kubernetes.md has the reasons.
+# Permissions of the operator in a namespace that it manages. docs/reference/kubernetes.md has the reasons.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

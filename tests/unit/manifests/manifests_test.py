@@ -79,7 +79,8 @@ class ManifestsTest(unittest.TestCase):
             self.assertEqual(bool(repository.search(name)), right, name)
 
     def test_every_reason_and_event_is_documented(self) -> None:
-        known = set(re.findall(r"`(\w+)`", text("docs", "kubernetes.md") + text("docs", "monitoring.md")))
+        pages = text("docs", "reference", "kubernetes.md") + text("docs", "reference", "metrics.md") + text("docs", "monitoring.md")
+        known = set(re.findall(r"`(\w+)`", pages))
         code = "".join(path.read_text() for path in sorted((ROOT / "operator").rglob("*.cc")))
         reasons = set(re.findall(r'(?:Wait|Trouble)\{"(\w+)"', code)) | set(re.findall(r'return \{"(\w+)", error', code))
         reasons |= set(re.findall(r'Stuck\([^;]*?\{"(\w+)"', code))
