@@ -169,20 +169,8 @@ std::vector<Setting> RequestSettings() {
 
 std::vector<Setting> HandoffSettings() {
   return {
-      Advanced("site-queue-bytes-max", DYNAMO_FIELD(service.site_queue_bytes_max),
-               "Memory for the writes that wait for one other site, in bytes, and at most a 32nd of the memory budget; "
-               "comparisons bring the rest"),
-      Advanced(
-          "site-member-wait-ms", DYNAMO_FIELD(service.site_member_wait),
-          "Time after which comparisons bring other sites what a silent member may have left unsent, in milliseconds",
-          1000, kMostMs),
-      Advanced("site-compare-interval-ms", DYNAMO_FIELD(service.site_compare_interval),
-               "Time between comparisons with other sites while nothing is known to be missing, in milliseconds", 1000,
-               kMostMs),
       Common("hint-bytes-max", DYNAMO_FIELD(service.hint_bytes_max),
              "Maximum size of the hints stored for unreachable nodes, in bytes; further hints are rejected"),
-      Advanced("stream-retention-ms", DYNAMO_FIELD(service.stream_retention),
-               "Time for which the streams of tables keep their records, in milliseconds", 1000, kMostMs),
       Advanced(
           "hint-retry-ms", DYNAMO_FIELD(service.hint_retry),
           "Time between attempts to deliver hints, in milliseconds. The time grows up to 16-fold while deliveries fail",
@@ -233,6 +221,31 @@ std::vector<Setting> ReapSettings() {
                "Maximum number of entries of a version vector; longer version vectors are pruned", 1, 1'000'000),
       Advanced("reap-bytes-per-second", DYNAMO_FIELD(service.reap_bytes_per_second),
                "Maximum rate at which each shard reads data to find tombstones, in bytes per second; 0: unlimited"),
+  };
+}
+
+std::vector<Setting> TableSettings() {
+  return {
+      Advanced("stream-retention-ms", DYNAMO_FIELD(service.stream_retention),
+               "Time for which the streams of tables keep their records, in milliseconds", 1000, kMostMs),
+      Advanced("dynamodb-enforce-throughput", DYNAMO_FIELD(dynamodb_enforce_throughput),
+               "Refuse the requests that exceed the provisioned throughput or the on-demand maximum of a table or an "
+               "index: true or false"),
+  };
+}
+
+std::vector<Setting> SiteSettings() {
+  return {
+      Advanced("site-queue-bytes-max", DYNAMO_FIELD(service.site_queue_bytes_max),
+               "Memory for the writes that wait for one other site, in bytes, and at most a 32nd of the memory budget; "
+               "comparisons bring the rest"),
+      Advanced(
+          "site-member-wait-ms", DYNAMO_FIELD(service.site_member_wait),
+          "Time after which comparisons bring other sites what a silent member may have left unsent, in milliseconds",
+          1000, kMostMs),
+      Advanced("site-compare-interval-ms", DYNAMO_FIELD(service.site_compare_interval),
+               "Time between comparisons with other sites while nothing is known to be missing, in milliseconds", 1000,
+               kMostMs),
   };
 }
 
@@ -288,9 +301,6 @@ std::vector<Setting> SecuritySettings() {
              "Reject HTTP requests whose Referer header names a page of another site: true or false"),
       Advanced("dynamodb-allowed-origins", DYNAMO_FIELD(dynamodb_allowed_origins),
                "Origins whose web pages may use dynamodb-port, such as https://shop.example; *: all"),
-      Advanced("dynamodb-enforce-throughput", DYNAMO_FIELD(dynamodb_enforce_throughput),
-               "Refuse the requests that exceed the provisioned throughput or the on-demand maximum of a table or an "
-               "index: true or false"),
       Advanced("volumes-encrypted", DYNAMO_FIELD(volumes_encrypted),
                "Declares that the volumes of all nodes are encrypted, so that tables accept SSESpecification: true or "
                "false"),
@@ -318,6 +328,8 @@ std::vector<Setting> MakeSettings() {
   add("Anti-entropy", AntiEntropySettings());
   add("Ownership transfer", TransferSettings());
   add("Removal of tombstones", ReapSettings());
+  add("Tables", TableSettings());
+  add("Sites", SiteSettings());
   add("Backups", BackupSettings());
   add("Security", SecuritySettings());
   return all;

@@ -55,4 +55,5 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/commands.py" "${PROJECT_BINARY_DIR}")
   dynamo_program_test(manual_settings contract NEEDS dynamo-node
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/settings.py" "${PROJECT_BINARY_DIR}/bin/dynamo-node" --check)
+  dynamo_program_test(manual_metrics contract COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/metrics.py" --check)
 endif()

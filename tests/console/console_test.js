@@ -546,8 +546,18 @@ test('keeps what was typed while the node does not answer', async () => {
 
 test('offers every page of the manual', async () => {
   const offered = await page.evaluate(async () => Object.keys((await import('./console/manual.js')).kPages));
-  const files = readdirSync(new URL('../../docs', import.meta.url)).filter((name) => name.endsWith('.md'));
+  const files = ['', 'reference/']
+    .flatMap((folder) => readdirSync(new URL(`../../docs/${folder}`, import.meta.url)).map((name) => folder + name))
+    .filter((name) => name.endsWith('.md'));
   assert.deepEqual(offered.map((name) => `${name}.md`).sort(), files.sort());
+});
+
+test('follows links between the guides and the reference', async () => {
+  await page.goto(cluster.admin(1, '/console#manual/usage'));
+  await page.locator('article a[href="#manual/reference/admin-api/get-usage"]').first().click();
+  await page.locator('article #get-usage').waitFor();
+  await page.locator('article a[href="#manual/usage/"]').first().click();
+  await page.locator('article #slow-requests').waitFor();
 });
 
 test('saves a value of a consistent type unless it has changed, and shows its leader', async () => {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The settings in docs/configuration.md and in the definition of DynamoCluster, made from the help text of dynamo-node.
+"""The settings in docs/reference/settings.md and in the definition of DynamoCluster, made from the help text of dynamo-node.
 
 usage: tests/manual/settings.py DYNAMO-NODE           prints the table
        tests/manual/settings.py DYNAMO-NODE --check   fails if one of the files has other settings
@@ -12,12 +12,23 @@ import pathlib
 import re
 import subprocess
 import sys
+from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGE, DEFINITION = ROOT / "docs" / "configuration.md", ROOT / "charts" / "dynamo-operator" / "crd" / "dynamoclusters.yaml"
+PAGE = ROOT / "docs" / "reference" / "settings.md"
+DEFINITION = ROOT / "charts" / "dynamo-operator" / "crd" / "dynamoclusters.yaml"
 INDENT = " " * 20
 TOPIC = re.compile(r"^(?P<topic>[A-Z][^:]*):$")
 SETTING = re.compile(r"^  --(?P<name>\S+) [^\s=]+(?:=(?P<default>\S+))?(?:\s+(?P<help>\S.*))?$")
+
+
+class Section(NamedTuple):
+    """The generated text of a file, which stands between two marks."""
+
+    file: pathlib.Path
+    begin: str
+    end: str
+    wanted: str
 
 
 def table_of(help_text: str) -> str:
@@ -37,8 +48,21 @@ def fields_of(help_text: str) -> str:
     """A schema has no type for what may be a list, a Boolean or a text, so those settings are not declared."""
     decided = re.findall(rf"^{INDENT}([\w-]+): {{x-kubernetes-int-or-string: true, maxLength", DEFINITION.read_text(), re.M)
     names = re.findall(r"^  --(\S+) (?:NUMBER|BYTES|MS|LEVEL|TEXT)(?:=| |$)", help_text, re.M)
-    return "".join(f"{INDENT}{name}: {{x-kubernetes-int-or-string: true, description: See docs/configuration.md.}}\n"
+    return "".join(f"{INDENT}{name}: {{x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}}\n"
                    for name in names if name not in decided)
+
+
+def check_or_write(action: str, command: str, *sections: Section) -> int:
+    """Returns the exit code. `command` is the one that makes the sections."""
+    for file, begin, end, wanted in sections:
+        before, _, rest = file.read_text().partition(begin)
+        present, _, after = rest.partition(end)
+        if action == "--write":
+            file.write_text(before + begin + wanted + end + after)
+        elif present != wanted:
+            print(f"{file.name} differs from the code. To update it: {command} --write", file=sys.stderr)
+            return 1
+    return 0
 
 
 def main(program: str, action: str = "") -> int:
@@ -46,16 +70,9 @@ def main(program: str, action: str = "") -> int:
     if action not in ("--check", "--write"):
         print(table_of(help_text), end="")
         return 0
-    for file, begin, end, wanted in ((PAGE, "<!-- settings -->\n", "<!-- end of settings -->\n", table_of(help_text)),
-                                     (DEFINITION, "settings.py writes them.\n", f"{INDENT}# End of the settings.\n", fields_of(help_text))):
-        before, _, rest = file.read_text().partition(begin)
-        present, _, after = rest.partition(end)
-        if action == "--write":
-            file.write_text(before + begin + wanted + end + after)
-        elif present != wanted:
-            print(f"{file.name} differs from the program's settings. To update it: {__file__} {program} --write", file=sys.stderr)
-            return 1
-    return 0
+    return check_or_write(action, f"{__file__} {program}",
+                          Section(PAGE, "<!-- settings -->\n", "<!-- end of settings -->\n", table_of(help_text)),
+                          Section(DEFINITION, "settings.py writes them.\n", f"{INDENT}# End of the settings.\n", fields_of(help_text)))
 
 
 if __name__ == "__main__":

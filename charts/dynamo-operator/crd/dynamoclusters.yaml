@@ -179,7 +179,7 @@ spec:
                   properties:
                     peers: {type: string, enum: [OperatorManaged, SecretRef, CertManager, Disabled], default: Disabled, description: "TLS between nodes. OperatorManaged uses a certificate authority of the operator, CertManager certificates issued by cert-manager, SecretRef certificates that you provide, Disabled plaintext."}
                     clients: {type: string, enum: [Required, Optional, Disabled], default: Disabled, description: "TLS of client connections. Required accepts TLS only, Optional TLS and plaintext, Disabled plaintext only."}
-                    peersSecret: {type: string, maxLength: 253, description: "Name of a Secret with tls.crt, tls.key and ca.crt, used with peers SecretRef. The certificate must have the URI dynamo://CLUSTER; see docs/security.md."}
+                    peersSecret: {type: string, maxLength: 253, description: "Name of a Secret with tls.crt, tls.key and ca.crt, used with peers SecretRef. The certificate must have the URI dynamo://CLUSTER; see docs/reference/security.md."}
                     issuerRef:
                       type: object
                       description: "The cert-manager issuer of the certificates, used with peers CertManager. It must write its CA certificate (ca.crt) to the Secret."
@@ -282,7 +282,7 @@ spec:
                   description: The NetworkPolicy of the cluster.
                   default: {enabled: true}
                   properties:
-                    enabled: {type: boolean, default: true, description: "If true, only nodes can reach the peer port, and only nodes and the namespaces of the operator and of Prometheus the admin port."}
+                    enabled: {type: boolean, default: true, description: "If true, only nodes can reach the peer port, and only nodes and the namespaces of the operator and of Prometheus the admin port. With admin.authentication Token, all pods can reach the admin port."}
                 config:
                   type: object
                   description: "Settings of the nodes by name, as listed by `dynamo-node --help-all`. Sizes and durations may have units, such as 10Gi or 90s. The operator decides some of them."
@@ -309,60 +309,60 @@ spec:
                     anti-entropy-interval-ms: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Time between comparisons.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; use spec.antiEntropy.interval"}]}
                     config: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "File with settings.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; write the settings of the file into spec.config"}]}
                     # Other settings, for tools that know only declared fields. tests/manual/settings.py writes them.
-                    log-level: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    slow-request-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    drain-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    redis-port: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    redis-cluster-host: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    dynamodb-port: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    site-port: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    seeds-dns: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    seed-retry-min-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    seed-retry-max-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    gossip-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    gossip-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    create-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    probe-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    probe-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    suspicion-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    clock-ahead-max-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    shards: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    memory-budget-bytes: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    clock-cache-entries: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    background-bytes-per-second-min: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    sync-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    sst-file-bytes: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    request-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    object-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    siblings-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    request-timeout-max-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    replica-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    hedge-after-min-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    requests-in-flight-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    site-queue-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    site-member-wait-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    site-compare-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    hint-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    stream-retention-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    hint-retry-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    anti-entropy-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    anti-entropy-rescan-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    departure-grace-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    reap-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    reap-age-min-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    reap-clock-entries-max: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    reap-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    backup-credentials-folder: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    backup-s3-endpoint: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    backup-s3-region: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    backup-s3-ca-file: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    backup-s3-encryption: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    backup-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    tls-client-folder: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    tls-site-folder: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    tls-peer-folder: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    auth-users-file: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
-                    tls-reload-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/configuration.md.}
+                    log-level: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    slow-request-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    drain-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    redis-port: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    redis-cluster-host: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    dynamodb-port: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    site-port: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    seeds-dns: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    seed-retry-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    seed-retry-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    gossip-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    gossip-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    create-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    probe-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    probe-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    suspicion-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    clock-ahead-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    shards: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    memory-budget-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    clock-cache-entries: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    background-bytes-per-second-min: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    sync-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    sst-file-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    request-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    object-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    siblings-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    request-timeout-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    replica-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    hedge-after-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    requests-in-flight-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    hint-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    hint-retry-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    anti-entropy-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    anti-entropy-rescan-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    departure-grace-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    reap-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    reap-age-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    reap-clock-entries-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    reap-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    stream-retention-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    site-queue-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    site-member-wait-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    site-compare-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    backup-credentials-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    backup-s3-endpoint: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    backup-s3-region: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    backup-s3-ca-file: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    backup-s3-encryption: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    backup-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    tls-client-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    tls-site-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    tls-peer-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    auth-users-file: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    tls-reload-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     # End of the settings.
                 pod:
                   type: object

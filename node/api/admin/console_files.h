@@ -1,5 +1,5 @@
 // The console: a page for administrators, which the admin port serves at /console. Its files are in
-// node/api/admin/console, the manual that it quotes is docs/*.md; the build puts both into the program.
+// node/api/admin/console, the manual that it quotes is in docs; the build puts both into the program.
 //
 // The page is plain HTML, CSS and JavaScript modules, and reads what administrators read: /members, /topology, /safety
 // and /operations of this node, and /figures and /operations of all members through /nodes/*/. For objects it uses the

@@ -72,9 +72,9 @@ TEST(Sizing, TheManualHasTheTable) {
   add_row("| The fields of an HTTP header |", [](const Sizing& of) { return of.header_fields_max; });
   add_row("| Unfinished handshakes at the peer port, and at the site port |",
           [](const Sizing& of) { return of.handshakes_max; });
-  const Result<std::string> page = ReadSmallFile(DYNAMO_TREE "/docs/memory.md");
+  const Result<std::string> page = ReadSmallFile(DYNAMO_TREE "/docs/reference/memory.md");
   ASSERT_TRUE(page);
-  EXPECT_NE(page->find(table), std::string::npos) << "docs/memory.md must have:\n" << table;
+  EXPECT_NE(page->find(table), std::string::npos) << "docs/reference/memory.md must have:\n" << table;
 }
 
 TEST(Sizing, TheVclockCacheGrowsWithTheMemoryWithinBounds) {

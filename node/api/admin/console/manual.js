@@ -2,31 +2,47 @@
 import { h, tableHead } from './dom.js';
 import { getText } from './api.js';
 
-export const kPages = {
-  monitoring: 'Monitoring',
-  usage: 'Usage',
-  teams: 'Many teams',
-  console: 'Console',
+// The titles of the pages, by their paths in docs.
+const kGuides = {
+  production: 'Production',
+  installation: 'Installation',
+  kubernetes: 'Kubernetes',
+  security: 'Security',
+  backup: 'Backup',
   operations: 'Operations',
+  monitoring: 'Monitoring',
+  console: 'Console',
+  sites: 'Sites',
+  teams: 'Many teams',
+  usage: 'Usage',
   'data-model': 'Data model',
   consistent: 'Consistent keys',
-  sites: 'Sites',
   clients: 'Clients',
   redis: 'Redis clients',
   dynamodb: 'DynamoDB clients',
   'dynamodb-transactions': 'Transactions, streams',
   'dynamodb-import': 'Table import',
-  configuration: 'Configuration',
-  memory: 'Memory',
-  backup: 'Backup',
   'moving-data': 'Moving data',
-  security: 'Security',
-  kubernetes: 'Kubernetes',
-  installation: 'Installation',
-  releases: 'Releases',
   performance: 'Performance',
-  'admin-api': 'Admin API',
+  releases: 'Releases',
 };
+const kReference = {
+  'reference/settings': 'Settings',
+  'reference/limits': 'Limits',
+  'reference/memory': 'Memory',
+  'reference/metrics': 'Metrics',
+  'reference/admin-api': 'Admin API',
+  'reference/kubernetes': 'Kubernetes resources',
+  'reference/security': 'Security details',
+  'reference/backup': 'Backup details',
+  'reference/sites': 'Site details',
+  'reference/console': 'Console details',
+  'reference/riak': 'Riak API',
+  'reference/redis': 'Redis commands',
+  'reference/dynamodb': 'DynamoDB API',
+  'reference/export': 'Export format',
+};
+export const kPages = { ...kGuides, ...kReference };
 
 const anchorOf = (heading) =>
   heading
@@ -37,9 +53,11 @@ const anchorOf = (heading) =>
 // Of code, links, bold and italic text, the one that begins first.
 const kInline = /`([^`]+)`|\[([^\]]+)\]\(([^)\s]+)\)|\*\*(.+?)\*\*|\*(\S.*?)\*/;
 
+// A link to anything but a page of the console's manual stays text.
 function linkTo(target, text, page) {
-  const [, name = page, anchor = ''] = target.match(/^(?:([\w-]+)\.md)?(?:#(.*))?$/) ?? [];
-  return name in kPages && !target.includes('/') ? h('a', { href: `#manual/${name}/${anchor}` }, text) : text;
+  const { href } = new URL(target, `file:///docs/${page}.md`);
+  const [, name, anchor = ''] = href.match(/^file:\/\/\/docs\/([\w/-]+)\.md(?:#(.*))?$/) ?? [];
+  return Object.hasOwn(kPages, name) ? h('a', { href: `#manual/${name}/${anchor}` }, text) : text;
 }
 
 /** A line of text with its links, which are relative to `page`. */
@@ -148,8 +166,21 @@ export function remedyOf(alert, changed) {
 let scrolledTo = null; // Once for each link, so that the reader can scroll on.
 export const forgetScroll = () => (scrolledTo = null);
 
-export function manualView([page = 'monitoring', anchor], changed) {
-  const known = page in kPages ? page : 'monitoring';
+const menuGroup = (label, pages, current) =>
+  h(
+    'div',
+    { role: 'group', 'aria-label': label },
+    h('strong', { 'aria-hidden': 'true' }, label),
+    Object.entries(pages).map(([name, title]) =>
+      h('a', { href: `#manual/${name}`, 'aria-current': name === current ? 'page' : null }, title),
+    ),
+  );
+
+/** `parts`: the path of the page, and then an anchor, if any. */
+export function manualView(parts, changed) {
+  const depth = parts[0] === 'reference' ? 2 : 1;
+  const [page, anchor] = [parts.slice(0, depth).join('/'), parts[depth]];
+  const known = Object.hasOwn(kPages, page) ? page : 'monitoring';
   const text = textOfPage(known, changed);
   const here = `${known}/${anchor}`;
   if (text !== undefined && scrolledTo !== here) {
@@ -162,9 +193,8 @@ export function manualView([page = 'monitoring', anchor], changed) {
     h(
       'nav',
       { 'aria-label': 'Pages of the manual' },
-      Object.entries(kPages).map(([name, title]) =>
-        h('a', { href: `#manual/${name}`, 'aria-current': name === known ? 'page' : null }, title),
-      ),
+      menuGroup('Guides', kGuides, known),
+      menuGroup('Reference', kReference, known),
     ),
     h('article', null, text === undefined ? h('p', { class: 'soft' }, 'Reading the page.') : render(text, known)),
   );

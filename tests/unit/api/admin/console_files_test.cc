@@ -23,6 +23,7 @@ TEST(ConsoleFiles, ServesThePageAndTheManual) {
   EXPECT_EQ(page[http::field::content_type], "text/html; charset=utf-8");
   EXPECT_THAT(page.body(), HasSubstr("<!doctype html>"));
   EXPECT_THAT(Get("/console/manual/monitoring.md").body(), HasSubstr("# Monitoring"));
+  EXPECT_THAT(Get("/console/manual/reference/settings.md").body(), HasSubstr("# Settings"));
   EXPECT_EQ(Get("/console/nothing.js").result_int(), 404u);
   EXPECT_EQ(Get("/console/").result_int(), 308u);
 }
