@@ -66,12 +66,12 @@ Status StepBuilder::Keep(View* view, size_t reply_bytes) {
   return {};
 }
 
-Bytes StepBuilder::Writes() const {
+Bytes StepBuilder::Writes(Receipts receipts, CarriedReceipts* carried) const {
   Bytes list;
   if (!has_changes()) return list;
   for (const auto& [name, object] : written_) AppendObject(name, object, &list);
-  for (const auto& [name, receipt] : receipts_)
-    AppendObject(name, EncodeObject(receipt.ToObject(last_version_)), &list);
+  for (const auto& [name, receipt] : receipts_) carried->Put(name, receipt.ToObject(last_version_));
+  receipts == Receipts::kCarried ? carried->Carry(last_version_, &list) : carried->Store(last_version_, &list);
   return list;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/core/consistent/carried_receipts.h"
 #include "node/core/consistent/view.h"
 
 namespace dynamo::consistent {
@@ -37,8 +38,10 @@ class StepBuilder {
   bool has_changes() const { return last_version_ != inputs_.last_version; }
   // An upper bound for the size of the objects that the changes have written.
   size_t bytes() const { return bytes_; }
-  // The last object of each written key, and the receipts. Empty: no change has run.
-  Bytes Writes() const;
+  enum class Receipts : uint8_t { kStored, kCarried };
+  // The last object of each written key, and the receipts. Empty: no change has run. `carried`: the receipts that the
+  // step before carries, and afterwards those of this step.
+  Bytes Writes(Receipts receipts, CarriedReceipts* carried) const;
 
  private:
   Status Keep(View* view, size_t reply_bytes);

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "node/core/consistent/carried_receipts.h"
 #include "node/core/values/encoded_value.h"
 
 namespace dynamo::consistent {
@@ -62,6 +63,12 @@ void AddToBatch(std::vector<NewerObject> newer, LocalStore* store, LocalStore::B
     batch->kept.push_back({key->position, SummaryOfObject(listed.header, *object), object});
     store->Add(key, std::move(guard), store->ObjectOps(*key, *object), {had_value, listed.header.has_value}, batch);
   }
+}
+
+Result<std::vector<ListedObject>> ObjectsToMerge(std::string_view list) {
+  Result<std::vector<ListedObject>> objects = ReadObjects(list);
+  if (objects && !objects->empty() && IsCarrier(objects->back().name)) objects->pop_back();
+  return objects;
 }
 
 // 0: unknown.
@@ -130,7 +137,7 @@ size_t RoomToLoad(const LoadedObjects& loaded) {
 Async<Status> MergeDecided(GroupContext* group, ObjectList list, std::optional<ReapGeneration> read_at, WriteOps also) {
   LocalShard* const shard = group->shard;
   const PartitionId partition = group->id.partition;
-  Result<std::vector<ListedObject>> objects = ReadObjects(*list);
+  Result<std::vector<ListedObject>> objects = ObjectsToMerge(*list);
   if (!objects) co_return Fail(std::move(objects.error()));
   if (read_at) {
     if (Status raised = co_await shard->generations.Raise(partition, *read_at); !raised) co_return raised;
@@ -158,7 +165,7 @@ Async<Status> MergeDecided(GroupContext* group, ObjectList list, std::optional<R
 
 bool TryAddDecided(GroupContext* group, std::string_view list, LocalStore::Batch* batch) {
   LocalShard* const shard = group->shard;
-  Result<std::vector<ListedObject>> objects = ReadObjects(list);
+  Result<std::vector<ListedObject>> objects = ObjectsToMerge(list);
   if (!objects || !MayHold(*shard, shard->self, group->range())) return false;
   std::vector<NewerObject> newer;
   newer.reserve(objects->size());

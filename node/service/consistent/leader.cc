@@ -30,6 +30,10 @@ constexpr int64_t kCostOfACall = 2048, kCostOfAMicrosecond = 100;
 
 int64_t CostOf(const WaitingCall& waiting) { return kCostOfACall + std::ssize(waiting.call.arguments()); }
 
+bool IsEmptyChange(const peer::GroupCall& call) {
+  return call.mode() == peer::GroupCall::CHANGE && static_cast<ProcedureId>(call.procedure()) == ProcedureId::kNothing;
+}
+
 Error Resigned() { return {Errc::kUnavailable, "the leader of the key's partition has resigned"}; }
 
 Error CannotFetch() { return {Errc::kUnavailable, "the leader cannot bring its copies up to date"}; }
@@ -132,6 +136,9 @@ Async<Status> Leader::Open() {
   const Topology& topology = shard_->topology();
   const uint64_t loss_epoch = topology.change_since != 0 ? topology.change_since : topology.version.epoch;
   const Proposal opening{term, latest->step};
+  Result<CarriedReceipts> carried = CarriedReceipts::OfStep(*opening.step.writes);
+  if (!carried) co_return Fail(std::move(carried.error()));
+  carried_ = *std::move(carried);
   if (Status decided = co_await Decide(opening, /*needed=*/true); !decided) co_return decided;
   co_await OnDecided(opening.slot(), /*is_merged=*/false);
   term_.emplace(opening.slot(), round->majorities().after_loss ? loss_epoch : 0);
@@ -227,7 +234,11 @@ Async<Status> Leader::ServeSome() {
   }
   if (bytes > ValueRoom::kSmallBytes || shard_->Now() - began > kLongRun) group_->env->on_slow_work();
   std::vector<std::tuple<OnAnswer, TimePoint, peer::GroupAnswer>> answers;
+  using enum StepBuilder::Receipts;
+  StepBuilder::Receipts receipts = group_->env->MayCarryReceipts() ? kCarried : kStored;
   for (Answer& result : results) {
+    // Its sender may be clearing a stored receipt.
+    if (IsEmptyChange(queue_.front().call)) receipts = kStored;
     const bool is_final = queue_.front().call.mode() == peer::GroupCall::LEADER_READ && !step.has_changes() &&
                           shard_->Now() < supported_until_;
     WaitingCall ran = Take(0);
@@ -241,7 +252,7 @@ Async<Status> Leader::ServeSome() {
   Unstage();
   if (answers.empty()) co_return Status{};
 
-  Bytes writes = step.Writes();
+  Bytes writes = step.Writes(receipts, &carried_);
   const bool changes = !writes.empty();
   Status done = co_await (changes ? DecideNext(step.last_version(), std::move(writes)) : Confirm());
   if (done) supported_until_ = began + GroupContext::kLoyalFor;
@@ -343,7 +354,10 @@ Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
     if (call.has_range() && follows_change) break;
     follows_change |= call.mode() == peer::GroupCall::CHANGE;
     std::vector<KeyName> names = KeysOf(call);
-    if (call.mode() == peer::GroupCall::CHANGE) names.push_back(ReceiptOf(call));
+    if (call.mode() == peer::GroupCall::CHANGE) {
+      names.push_back(ReceiptOf(call));
+      if (const Object* const carried = carried_.Find(names.back())) loaded->objects.emplace(names.back(), *carried);
+    }
     const Tenant tenant = shard_->env.scope->trace().tenant = queue_[count].tenant();
     const size_t bytes_before = loaded->bytes;
     Status read = co_await LoadObjects(group_, std::move(names), loaded);

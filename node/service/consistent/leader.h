@@ -107,6 +107,7 @@ class Leader {
   FairQueue<WaitingCall> waiting_;  // A cost is in bytes.
   std::deque<WaitingCall> queue_;   // The calls that may get into the next step, in their order.
   std::optional<Term> term_;
+  CarriedReceipts carried_;  // By the last step of the term.
   bool busy_ = false, resigning_ = false;
   Job catching_up_{shard_->env, [this] { return CatchUp(); }};
 

@@ -93,7 +93,7 @@ const table::KeySchema kKeyWithSort{{"pk"}, {"sk", table::Type::kString, true}};
 TEST(WriteCosts, OfAPutItem) {
   const WriteCosts costs = CountedTable({.key = kKeyWithSort}).CostsOfOne();
   EXPECT_LE(costs.steps, 1);
-  EXPECT_LE(costs.entries, 16);
+  EXPECT_LE(costs.entries, 13.5);
   EXPECT_LE(costs.lookups, 3.1);
   EXPECT_LE(costs.handlers, 18);
   EXPECT_LE(costs.messages, 9);

@@ -25,9 +25,13 @@ class Steps : public ::testing::Test {
     return step_.Change({NodeId{7}, {1, count}, {1, floor}}, receipt_, {key_}, procedure).value();
   }
 
+  Bytes Writes(StepBuilder::Receipts receipts = StepBuilder::Receipts::kStored) {
+    return step_.Writes(receipts, &carried_);
+  }
+
   // Stores the writes, and begins the next step.
   void Decide(bool has_space = true) {
-    const Bytes writes = step_.Writes();
+    const Bytes writes = Writes();
     const auto listed = ReadObjects(writes);
     for (const ListedObject& one : listed.value()) stored_[one.name] = DecodeObject(one.object).value();
     step_ = StepBuilder(stored_, {.last_version = step_.last_version(), .has_space = has_space});
@@ -36,6 +40,7 @@ class Steps : public ::testing::Test {
   const KeyName key_{"bucket", "key"}, receipt_ = ReceiptName(NodeId{7}, 3, 8);
   Objects stored_{{key_, {}}, {receipt_, {}}};
   StepBuilder step_{stored_, {}};
+  CarriedReceipts carried_;
 };
 
 TEST_F(Steps, HaveTheLastObjectOfAKeyWithTheVersionOfItsChange) {
@@ -47,6 +52,32 @@ TEST_F(Steps, HaveTheLastObjectOfAKeyWithTheVersionOfItsChange) {
   EXPECT_EQ(stored_[key_].siblings.front().content.value, "ab");
 }
 
+TEST_F(Steps, CarryTheReceiptsOfEarlierStepsUntilOneStoresThem) {
+  const KeyName other = ReceiptName(NodeId{8}, 3, 8);
+  Receipt earlier;
+  earlier.Add({NodeId{8}, {1, 1}, {1, 1}}, Bytes("earlier"));
+  carried_.Put(other, earlier.ToObject(1));
+  ASSERT_TRUE(Change(1, Append("a")));
+  ASSERT_TRUE(Change(2, Append("b")));
+  const Bytes carrying = Writes(StepBuilder::Receipts::kCarried);
+  EXPECT_EQ(ReadObjects(carrying)->size(), 2u);
+
+  carried_ = CarriedReceipts::OfStep(carrying).value();
+  EXPECT_EQ(Receipt::Of(*carried_.Find(other))->Find({1, 1})->value(), "earlier");
+  EXPECT_EQ(Receipt::Of(*carried_.Find(receipt_))->Find({1, 2})->value(), "ab");
+  Decide();
+  EXPECT_EQ(carried_.Find(other), nullptr);
+  EXPECT_EQ(Receipt::Of(stored_[other])->Find({1, 1})->value(), "earlier");
+  EXPECT_EQ(stored_[other].timestamp, 2u);
+}
+
+TEST_F(Steps, StoreLongReceipts) {
+  ASSERT_TRUE(Change(1, Append(Bytes(CarriedReceipts::kBytesMax, 'a'))));
+  const Bytes writes = Writes(StepBuilder::Receipts::kCarried);
+  EXPECT_EQ(ReadObjects(writes)->back().name, receipt_);
+  EXPECT_EQ(carried_.Find(receipt_), nullptr);
+}
+
 TEST_F(Steps, AnswerARepeatedChangeFromTheReceipt) {
   EXPECT_EQ(Change(1, Append("a")).value(), "a");
   EXPECT_FALSE(Change(2, [](View* view) -> Reply {
@@ -56,7 +87,7 @@ TEST_F(Steps, AnswerARepeatedChangeFromTheReceipt) {
   Decide();
   EXPECT_EQ(Change(1, Append("a")).value(), "a");
   EXPECT_EQ(Change(2, Append("b")).error().message, "taken");
-  EXPECT_EQ(step_.Writes(), "");
+  EXPECT_EQ(Writes(), "");
   EXPECT_FALSE(stored_[key_].deleted());
 }
 
@@ -64,7 +95,7 @@ TEST_F(Steps, DropAChangeBelowTheFloor) {
   EXPECT_EQ(Change(2, Append("b"), /*floor=*/2).value(), "b");
   Decide();
   EXPECT_EQ(Change(1, Append("a")).error().code, Errc::kTimeout);
-  EXPECT_EQ(step_.Writes(), "");
+  EXPECT_EQ(Writes(), "");
 }
 
 TEST_F(Steps, RunOnlyTheLowestChangeOfAFullReceipt) {
