@@ -39,8 +39,6 @@ class LargeCalls {
     pace_.OnAnswered(call, answer, now);
   }
 
-  const Pace& pace() const { return pace_; }
-
  private:
   class Waiter;
   void WakeFirst();
