@@ -63,6 +63,7 @@ class ApiServers {
     BodyBudget* transfer_memory = nullptr;
     usage::NodeUsage* usage = nullptr;
     std::map<std::string, std::string> addresses = {};  // As in AdminApi::Sources.
+    Checkup::Setup setup = {};
   };
   // `limiters` outlives this.
   ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* limiters, Admin admin);

@@ -17,12 +17,6 @@ namespace {
 constexpr char kOpenDescriptors[] = "/proc/self/fd";
 constexpr Duration kInterval{10'000'000};
 
-uint64_t DescriptorLimit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 1024;
-  return std::min<uint64_t>(limit.rlim_cur, std::numeric_limits<int>::max());
-}
-
 uint64_t DescriptorsInUse() {
   // Since Linux 6.2, the size of the directory is the number of descriptors; before, it was 0.
   struct stat directory{};
@@ -33,6 +27,12 @@ uint64_t DescriptorsInUse() {
 }
 
 }  // namespace
+
+uint64_t DescriptorLimit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 1024;
+  return std::min<uint64_t>(limit.rlim_cur, std::numeric_limits<int>::max());
+}
 
 void RaiseDescriptorLimit() {
   rlimit limit{};

@@ -12,6 +12,7 @@
 
 namespace dynamo {
 
+uint64_t DescriptorLimit();
 // Raises the soft limit of open files, often 1024, to the hard limit.
 void RaiseDescriptorLimit();
 

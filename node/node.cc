@@ -97,6 +97,15 @@ Listener::Deliver InTurn(std::vector<ShardLoop*> loops, std::function<void(size_
   };
 }
 
+Checkup::Setup SetupOf(const NodeConfig& config, const Sizing& sizing) {
+  return {.memory_budget_bytes = sizing.budget_bytes,
+          .descriptors_max = DescriptorLimit(),
+          .shards = sizing.shards,
+          .has_anti_entropy = config.service.anti_entropy_interval != Duration(0),
+          .peers_need_tls = config.tls_peer.mode == TlsMode::kRequired,
+          .clients_need_tls = config.tls_client.mode == TlsMode::kRequired};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
@@ -303,7 +312,8 @@ void Node::MakeService() {
                                   &service_->sites(),
                                   &memory_->admin_transfers,
                                   usage_.get(),
-                                  ClientAddresses()};
+                                  ClientAddresses(),
+                                  SetupOf(config_, memory_->sizing)};
     api_servers_.push_back(std::make_unique<ApiServers>(i, shards_[i]->loop().executor(), env, limiters_.get(), admin));
   }
 }

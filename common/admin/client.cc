@@ -107,6 +107,8 @@ Result<Safety> Client::GetSafety(const std::string& without, bool condensed) {
       .and_then(FromJson<Safety>);
 }
 
+Result<Findings> Client::GetFindings() { return Ask("GET", "/findings?checklist=true").and_then(FromJson<Findings>); }
+
 Result<Plan> Client::GetPlan(const MemberOperation& staged) {
   return Ask("PUT", "/plan", boost::json::serialize(ToJson(staged))).and_then(FromJson<Plan>);
 }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/admin/findings.h"
 #include "common/admin/http_client.h"
 #include "common/admin/json.h"
 #include "common/admin/sites.h"
@@ -64,6 +65,8 @@ class Client {
   // Whether all data stays available without the node; empty: in the present state. `condensed`: one N may stand for
   // all others.
   Result<Safety> GetSafety(const std::string& without, bool condensed = true);
+  // With those of the production checklist.
+  Result<Findings> GetFindings();
   Result<Plan> GetPlan(const MemberOperation& staged);
   // The JSON of one table, or for an empty name that of the list.
   Result<std::string> GetTables(const std::string& name);

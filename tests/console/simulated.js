@@ -149,6 +149,17 @@ export function simulatedCluster(count = 100, partitions = 4096) {
         owner === idOf(down) ? [{ partition, nVal: 3, owners: 3, ready: 2, readyWithout: 2 }] : [],
       ),
     }),
+    '/findings': () => ({
+      findings: members
+        .filter(({ liveness }) => liveness === 'dead')
+        .map(({ id, name }) => ({
+          level: 'grave',
+          text: `${name} is down`,
+          remedy: `\`kubectl describe pod ${name} --namespace shop\` shows whether it is running, and if not, why.`,
+          page: 'docs/kubernetes.md#lost-volumes',
+          member: id,
+        })),
+    }),
     '/figures': (query) => figures(0, Number(query.get('since') ?? 0)),
     '/nodes/*/figures': (query) => all((i) => figures(i, Number(query.get('since') ?? 0))),
     '/nodes/*/operations': () => all(() => ({ operations: [] })),

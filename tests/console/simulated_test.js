@@ -160,18 +160,20 @@ async function openWithFigures(change, more = {}) {
   return open(await startServer({ ...answers, ...more }));
 }
 
-test('calls no cluster healthy whose members fail, start or shed', async () => {
-  const fail = ({ operations: [reads] }) => (reads.failed = reads.requests);
-  const ahead = (figures) => (figures.atMs = figures.atMs.map((ms) => ms + 7_200_000));
-  for (const [change, text] of [
-    [(figures, i) => (i === 1 ? ahead(figures) : fail(figures)), 'of reads failed in the last five minutes'],
-    [(figures, i) => i === 1 && ahead(figures) && fail(figures), 'of reads failed in the last five minutes'],
-    [(figures, i) => i < 2 && (figures.state = 'starting'), 'node1 and node2 are not accepting writes'],
-    [(figures) => (figures.state = 'starting'), 'No member is serving yet'],
-    [(figures, i) => i === 1 && (figures.unreached = ['node3']), 'cannot reach node3, although other members can'],
-    [(figures) => (figures.shed = figures.atMs.map(() => 1)), 'refused in the last five minutes'],
+test('calls no cluster healthy whose members start, or that has findings or cannot tell them', async () => {
+  const finding = {
+    level: 'warning',
+    text: '<b>requests</b> were refused',
+    remedy: 'Add nodes.',
+    page: 'docs/usage.md',
+  };
+  for (const [change, more, text] of [
+    [(figures, i) => i < 2 && (figures.state = 'starting'), {}, 'node1 and node2 are not accepting writes'],
+    [(figures) => (figures.state = 'starting'), {}, 'No member is serving yet'],
+    [() => {}, { '/findings': () => ({ findings: [finding] }) }, finding.text],
+    [() => {}, { '/findings': undefined }, 'The cluster is being checked'],
   ]) {
-    const tab = await openWithFigures(change);
+    const tab = await openWithFigures(change, more);
     await see(tab, text);
     assert.equal(await tab.getByText('The cluster is healthy').count(), 0);
     await tab.context().close();
@@ -235,7 +237,6 @@ test('counts lost members as owners that are missing, and names a change of N', 
   for (const member of members.slice(1, 3)) Object.assign(member, { state: 'lost', liveness: 'dead' });
   answers['/safety'] = () => ({ unanswered: [], partitions: [{ partition: 1, owners: 3, ready: 1 }] });
   const tab = await open(await startServer(answers));
-  await see(tab, 'is lost, and its keys lack a copy');
   await see(tab, '1 partition has no majority');
   topology.change = 'a change';
   topology.types[1].nNext = 2;
@@ -250,7 +251,7 @@ test('keeps the focus when a finding appears', async () => {
   const tab = await open(await startServer(answers));
   await tab.getByRole('link', { name: 'node2', exact: true }).focus();
   members[4].liveness = 'dead';
-  await see(tab, 'node5 is down');
+  await tab.locator('.attention', { hasText: 'node5 is down' }).waitFor();
   assert.equal(await tab.evaluate(() => document.activeElement.textContent), 'node2');
   await tab.context().close();
 });

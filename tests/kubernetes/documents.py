@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import re
 import shutil
 import tempfile
+from collections.abc import Iterator
 
 import backups
 import clusters
@@ -27,16 +29,14 @@ IMAGES = {"localhost/dynamo:test": "registry.example/dynamo:0.3.0", "localhost/a
 
 
 class Reader:
-    """Has a copy of the source tree."""
+    """Has a copy of the source tree, and the commands of `texts`."""
 
-    def __init__(self, kube: Kubernetes, directory: pathlib.Path, shell: str) -> None:
+    def __init__(self, kube: Kubernetes, directory: pathlib.Path, shell: str, texts: list[str]) -> None:
         self.kube = kube
         self.directory = directory
         self.shell = shell  # Commands that each shell begins with.
         for part in ("charts", "manifests", "examples"):
             shutil.copytree(ROOT / part, directory / part)
-        texts = [(ROOT / page).read_text() for page in PAGES]
-        texts.append(backups.PAGE.read_text().partition("## On Kubernetes")[2])
         self.blocks = [block for text in texts for block in BLOCK.findall(text)]
         self.looks = sorted({" ".join(look.split()) for text in texts for look in LOOK.findall(text)})
 
@@ -114,12 +114,19 @@ def back_up(reader: Reader) -> str:
     return backups.back_up(reader.kube, POD, reader.directory, lambda: reader.follow("kubectl create secret"))
 
 
-def every_command(kube: Kubernetes) -> str:
+@contextlib.contextmanager
+def reader_of(kube: Kubernetes, texts: list[str]) -> Iterator[Reader]:
     with tempfile.TemporaryDirectory(prefix="dynamo-reader.") as name:
         directory = pathlib.Path(name)
         registry.publish(kube, directory / "tools")  # Installs what it needs, which the cluster's network cannot reach.
         with registry.published(kube, directory) as shell:
-            return follow_all(Reader(kube, directory, shell))
+            yield Reader(kube, directory, shell, texts)
+
+
+def every_command(kube: Kubernetes) -> str:
+    texts = [(ROOT / page).read_text() for page in PAGES]
+    with reader_of(kube, [*texts, backups.PAGE.read_text().partition("## On Kubernetes")[2]]) as reader:
+        return follow_all(reader)
 
 
 def follow_all(reader: Reader) -> str:

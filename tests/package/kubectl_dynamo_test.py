@@ -70,6 +70,13 @@ class Plugin(unittest.TestCase):
                 last = self.calls(command, "demo", *asked[2:])[-1]
                 self.assertEqual(last, ["exec", "demo-default-1", "--container", "node", "--", "dynamoctl", *asked])
 
+    def test_sends_the_resources_to_the_doctor(self):
+        said = self.run_plugin("doctor", "demo", "--output", "json", denied="podmonitors.monitoring.coreos.com")
+        self.assertEqual(said.returncode, 0, said.stderr)
+        self.assertIn("read answer to get dyn demo --output json", said.stdout)
+        self.assertIn("get dynamobackupschedules", said.stdout)
+        self.assert_refused("Forbidden", "doctor", "demo", denied="dynamobackupschedules")
+
     def test_forwards_the_port_of_the_console(self):
         self.assertEqual(self.calls("console", "demo")[-1], ["port-forward", "--address", "127.0.0.1", "demo-default-1", "8091:8091"])
         self.assertEqual(self.calls("console", "demo", "9000")[-1][-1], "9000:8091")
@@ -144,7 +151,7 @@ class Plugin(unittest.TestCase):
         self.assertIn("container not found\nfailed: 1", texts["demo-default-1.previous.log"])
 
     def test_refuses_what_is_incomplete_or_unknown(self):
-        self.assert_refused("unknown command 'rings'; available commands: status ring", "rings", "demo")
+        self.assert_refused("unknown command 'rings'; available commands: status doctor ring", "rings", "demo")
         self.assert_refused("no cluster given; available clusters: demo shop", "ring")
         self.assert_refused("dmeo not found", "report", "dmeo")
         self.assert_refused("no backup URL given", "backup", "demo")

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from tree import SourceFile, Tree, Violation
 
 _LINK = re.compile(r"\]\((?P<page>[^)#\s:]*)(?:#(?P<heading>[^)\s]+))?\)")
-_MENTION = re.compile(r"\bdocs/[\w/-]+\.md\b")
+_MENTION = re.compile(r"\b(docs/[\w/-]+\.md)\b(?:#([\w-]+))?")
 # A path in backticks, from the root.
 _PATH = re.compile(r"`((?:common|node|operator|tools|tests|charts|manifests|examples|cmake)/[\w./-]+)`")
 _CODE_BLOCK = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
@@ -23,7 +23,10 @@ def check(tree: Tree) -> Iterator[Violation]:
         if not is_page and "docs/" not in file.text:
             continue
         for number, line in enumerate(file.lines, start=1):
-            missing = [mention for mention in _MENTION.findall(line) if mention not in known]
+            mentions = _MENTION.findall(line)
+            missing = [page for page, _ in mentions if page not in known]
+            missing += [f"{page}#{heading}" for page, heading in mentions
+                        if heading and not is_page and page in known and heading not in _headings(tree.text_of(page) or "")]
             if is_page:
                 missing += [path for path in _PATH.findall(line) if not known & {path.rstrip("/"), posixpath.join(file.directory, path)}]
                 for link in _LINK.finditer(line):

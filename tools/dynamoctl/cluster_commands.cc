@@ -7,11 +7,11 @@
 #include <memory>
 #include <optional>
 #include <ostream>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "common/admin/client.h"
+#include "common/admin/findings.h"
 #include "common/admin/ranges.h"
 #include "common/base/net.h"
 #include "common/base/text.h"
@@ -50,20 +50,14 @@ std::string DescribeDisk(const admin::Disk& disk) {
                      disk.read_only ? "; this node REJECTS WRITES until space is freed" : "");
 }
 
-// For the N of a consistent bucket type. nullopt: the node does not tell.
-std::optional<std::vector<uint32_t>> PartitionsWithoutMajority(admin::Client& client, const admin::Topology& topology,
-                                                               const std::vector<admin::Member>& members) {
+// The partitions without one. nullopt: the node does not tell.
+std::optional<std::vector<uint32_t>> AskForMajorities(admin::Client& client, const admin::Topology& topology,
+                                                      const std::vector<admin::Member>& members) {
   if (std::ranges::all_of(members, [](const admin::Member& member) { return member.liveness == "alive"; }))
     return std::vector<uint32_t>();
   const auto safety = client.GetSafety("", /*condensed=*/false);
   if (!safety) return std::nullopt;
-  std::set<uint32_t> partitions;
-  for (const admin::Safety::Partition& each : safety->partitions) {
-    const auto needs_it = [&each](const auto& type) { return type.policy == "consistent" && type.n_val == each.n_val; };
-    if (2 * each.ready <= each.owners && std::ranges::any_of(topology.types, needs_it))
-      partitions.insert(each.partition);
-  }
-  return std::vector(partitions.begin(), partitions.end());
+  return admin::PartitionsWithoutMajority(*safety, topology);
 }
 
 std::string DescribeWithoutMajority(const std::vector<uint32_t>& partitions) {
@@ -96,8 +90,7 @@ Status ShowStatus(const Settings& settings) {
   const auto disk = client.GetDisk();
   const auto topology = client.GetTopology();
   const admin::Sites sites = client.GetSites().value_or(admin::Sites());
-  const auto without_majority =
-      topology ? PartitionsWithoutMajority(client, *topology, members->members) : std::nullopt;
+  const auto without_majority = topology ? AskForMajorities(client, *topology, members->members) : std::nullopt;
   if (settings.json()) {
     json::object out{{"identity", ToJson(*identity)}, {"members", ToJson(*members)}, {"hints", ToJson(*hints)}};
     out["ready"] = ready.has_value() && *ready;

@@ -116,6 +116,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   AddCommon(app, &settings);
   Chosen chosen;
   AddClusterCommands(app, &settings, &chosen);
+  AddDoctorCommand(app, &settings, &chosen);
   AddBackupCommands(app, &settings, &chosen);
   AddObjectCommands(app, &settings, &chosen);
   AddDataTypeCommands(app, &settings, &chosen);

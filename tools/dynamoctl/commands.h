@@ -20,7 +20,7 @@ class Option;
 namespace dynamo::ctl {
 
 // Runs one command line. Returns the exit code: 0 success, 1 the command failed, 2 the
-// command line is invalid, 3 a backup has gaps.
+// command line is invalid, 3 a backup has gaps, or `doctor` has a grave finding.
 int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostream& out, std::ostream& err);
 
 // Each adds its commands to `app`. Parsing the command line sets `chosen` to the command to run. `settings` and
@@ -35,6 +35,7 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddPasswordCommand(CLI::App& app, const Settings* settings, Chosen* chosen);  // hash-password
 void AddTableCommands(CLI::App& app, const Settings* settings, Chosen* chosen);    // table, access-key
+void AddDoctorCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddTopCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddRepairCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen);

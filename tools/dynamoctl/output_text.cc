@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <ostream>
 #include <utility>
 
@@ -83,16 +82,6 @@ std::string LineText(const ObjectName& name) {
 std::string MessageText(std::string_view message) { return EscapedText(message, TextKind::kMessage); }
 
 void PrintMessage(std::ostream& err, std::string_view message) { err << "dynamoctl: " << MessageText(message) << '\n'; }
-
-std::string BytesText(uint64_t bytes) {
-  constexpr std::array<const char*, 5> kUnits{"KiB", "MiB", "GiB", "TiB", "PiB"};
-  if (bytes < 1024) return fmt::format("{} B", bytes);
-  double amount = static_cast<double>(bytes) / 1024;
-  size_t unit = 0;
-  // 1023.95 would be rounded to 1024.0, which is 1.0 of the next unit.
-  for (; amount >= 1023.95 && unit + 1 < kUnits.size(); ++unit) amount /= 1024;
-  return fmt::format("{:.1f} {}", amount, kUnits[unit]);
-}
 
 std::string SecondsText(int64_t seconds) {
   if (seconds < 60) return fmt::format("{}s", seconds);

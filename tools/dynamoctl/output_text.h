@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/admin/types.h"
+#include "common/base/bytes_text.h"
 #include "tools/dynamoctl/object_client.h"
 
 namespace dynamo::ctl {
@@ -23,8 +24,6 @@ std::string MessageText(std::string_view message);
 // Prints that text on a line, after the program's name.
 void PrintMessage(std::ostream& err, std::string_view message);
 
-// "17 B", "1.5 KiB", "2.0 GiB".
-std::string BytesText(uint64_t bytes);
 // "59s", "2m10s", "3h05m".
 std::string SecondsText(int64_t seconds);
 // ", 1.0 GiB of about 4.0 GiB copied at 30.0 MiB/s, about 1m42s left". Unknown parts are

@@ -227,6 +227,8 @@ Async<AdminReply> AdminApi::AnswerMember(AdminCall call) {
     co_return AdminReply{static_cast<unsigned>(HttpStatus::ok),
                          json::serialize(admin::ToJson(sources_.usage->Describe(call.body)))};
   }
+  if (call.target == kCheckupTarget)
+    co_return AdminReply{static_cast<unsigned>(HttpStatus::ok), json::serialize(admin::ToJson(OwnCheckup()))};
   if (call.target == LimitExchange::kTarget && sources_.keep_limits) {
     Result<Bytes> answer = sources_.keep_limits(call.body);
     co_return AdminReply{static_cast<unsigned>(answer ? HttpStatus::ok : HttpStatus::bad_request),
@@ -316,6 +318,10 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
   if (path == "/roots") co_return co_await Roots(ParseTarget(target));
   if (path == "/backups") co_return co_await ListBackups(ParseTarget(target));
   if (path == "/safety") co_return co_await Safety(ParseTarget(target));
+  if (path == "/findings") {
+    const auto findings = co_await Findings(ParseTarget(target).Parameter("checklist") == "true");
+    co_return findings ? Json(HttpStatus::ok, ToJson(*findings)) : JsonError(findings.error());
+  }
   if (path == "/sites" && sources_.sites != nullptr) {
     const auto sites = co_await sources_.sites->Report();
     co_return sites ? Json(HttpStatus::ok, ToJson(ToAdmin(*handler_->CurrentTopology(), *sites)))
@@ -356,7 +362,7 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
       {Errc::kNotFound,
        "no such resource: available are /healthz /readyz /metrics /identity /topology /members /hints /disk /figures "
        "/locate /safety /roots /plan /backups /operations /operations/{id} /nodes/{node}/{resource} /client/{resource} "
-       "/sites /tables /tables/{name} /usage /console"});
+       "/sites /tables /tables/{name} /usage /findings /console"});
 }
 
 // The topology can be large, and is asked for often while partitions move: see If-None-Match.
@@ -375,9 +381,7 @@ HttpResponse AdminApi::TopologyUnless(std::string_view known_tags) const {
   return response;
 }
 
-HttpResponse AdminApi::Statistics(const HttpRoute& route) const {
-  const auto since = IntegerIn<uint64_t>(route.Parameter("since").value_or("0"));
-  if (!since) return JsonError({Errc::kInvalidArgument, "expected /figures?since=MILLISECONDS"});
+admin::Statistics AdminApi::FiguresSince(uint64_t since_ms) const {
   const NodeIdentity identity = handler_->Identity();
   admin::Statistics figures;
   figures.node_id = ToString(identity.node);
@@ -385,9 +389,15 @@ HttpResponse AdminApi::Statistics(const HttpRoute& route) const {
   figures.cores = sources_.cores;
   figures.disk = sources_.disk();
   figures.hints = ToAdmin(handler_->Hints());
-  if (sources_.history != nullptr) sources_.history->Describe(*since, &figures);
-  json::value answer = ToJson(std::move(figures));
-  // The console's advice depends on them.
+  if (sources_.history != nullptr) sources_.history->Describe(since_ms, &figures);
+  return figures;
+}
+
+HttpResponse AdminApi::Statistics(const HttpRoute& route) const {
+  const auto since = IntegerIn<uint64_t>(route.Parameter("since").value_or("0"));
+  if (!since) return JsonError({Errc::kInvalidArgument, "expected /figures?since=MILLISECONDS"});
+  const NodeIdentity identity = handler_->Identity();
+  json::value answer = ToJson(FiguresSince(*since));
   answer.as_object()["kubernetes"] = sources_.in_pod;
   answer.as_object()["addresses"] = json::value_from(sources_.addresses);
   answer.as_object()["unreached"] = json::array(identity.unreached.begin(), identity.unreached.end());

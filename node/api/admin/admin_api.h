@@ -10,9 +10,11 @@
 #include <string_view>
 #include <utility>
 
+#include "common/admin/findings.h"
 #include "common/admin/types.h"
 #include "common/base/metrics.h"
 #include "node/api/admin/admin_auth.h"
+#include "node/api/admin/checkup.h"
 #include "node/api/admin/statistics_history.h"
 #include "node/api/http/http_server.h"
 #include "node/api/net/pacer.h"
@@ -48,6 +50,8 @@ class AdminApi {
     usage::NodeUsage* usage = nullptr;
     std::function<Result<Bytes>(std::string_view)> keep_limits = {};  // As usage::RateLimits::Answer.
     std::map<std::string, std::string> addresses = {};  // Of the client ports, by the names of their protocols.
+    Checkup::Setup setup = {};
+    const AdminAuth* auth = nullptr;  // nullptr: authentication is off.
   };
   explicit AdminApi(Sources sources)
       : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}
@@ -75,7 +79,11 @@ class AdminApi {
   Async<HttpResponse> CallMembers(HttpRequest request);
   Async<HttpResponse> CallAllMembers(AdminCall call);
   HttpResponse TopologyUnless(std::string_view known_tags) const;
+  admin::Statistics FiguresSince(uint64_t since_ms) const;
   HttpResponse Statistics(const HttpRoute& route) const;
+  // These two are in admin_findings.cc.
+  Checkup OwnCheckup() const;
+  Async<Result<admin::Findings>> Findings(bool with_checklist);
   HttpResponse ListOperations() const;
   Async<HttpResponse> Locate(HttpRoute route);
   Async<HttpResponse> PutOperation(std::string id, std::string body);
@@ -101,6 +109,8 @@ class AdminApi {
   bool stopping_ = false;
   std::deque<admin::Operation> operations_;  // The last kOperationsMax operations, oldest first.
   static constexpr size_t kOperationsMax = 100;
+  // Asks a member for its Checkup. It has no slash, and so /nodes/ cannot name it.
+  static constexpr char kCheckupTarget[] = "checkup";
 };
 
 }  // namespace dynamo

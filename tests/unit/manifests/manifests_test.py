@@ -20,13 +20,18 @@ class ManifestsTest(unittest.TestCase):
         version = re.search(r"^project\(dynamo VERSION (\S+)", text("CMakeLists.txt"), re.M)
         for chart in ("dynamo-operator", "dynamo-cluster"):
             self.assertIn(f"\nversion: {version[1]}\nappVersion: {version[1]}\n", text("charts", chart, "Chart.yaml"))
-        for sample in (ROOT / "manifests" / "samples").iterdir():
+        samples = ROOT / "manifests" / "samples"
+        for sample in [*samples.glob("*.yaml"), *samples.glob("production/cluster*.yaml")]:
             self.assertIn(f"  version: {version[1]}\n", sample.read_text())
         self.assertIn(f'image.version="{version[1]}"', text("Dockerfile"))
         self.assertIn(f"--tag dynamo:{version[1]} ", text("README.md"))
         self.assertIn(f"\n| {version[1]} |", text("docs", "releases.md"))
         self.assertIn(f' version: {{type: string, minLength: 1, maxLength: 255, default: "{version[1]}",', text(*DEFINITION))
         self.assertIn(f"image: dynamo:{version[1]}\n", text("manifests", "operator", "deployment.yaml"))
+
+    def test_the_production_values_are_the_production_sample(self) -> None:
+        specs = [text("manifests", "samples", "production", name).split("\nspec:\n")[1] for name in ("cluster.yaml", "cluster-values.yaml")]
+        self.assertEqual(*specs)
 
     def test_the_deployment_of_the_operator_is_written_once(self) -> None:
         base = text("charts", "dynamo-operator", "operator", "deployment.yaml")

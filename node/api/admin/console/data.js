@@ -14,6 +14,7 @@ export const known = {
   figures: new Map(), // By node id: the last answer to /figures, with `slots`: what happened in each interval.
   figuresRead: 0, // Counts the answers.
   safety: null, // As /safety; null: not read since a member came, went, or began or ceased to answer.
+  findings: null, // As in /findings; null: they are not known.
   change: null, // The running change of the members, as /operations/ID.
   jobs: null, // {operations: [{node, nodeID, operation}], untold: [{node, error}]} or {problem}; null: not read yet.
   usage: null, // As /usage, for the table that is shown or for all; with `problem` if it cannot be read. null: not read yet.
@@ -44,6 +45,7 @@ async function readMembers() {
   whoAnswers = now;
   known.safety = null;
   outdate(readSafety);
+  outdate(readFindings);
 }
 
 let topologyTag = null;
@@ -124,6 +126,16 @@ async function readSafety(task) {
     if (!task.isOutdated) known.safety = safety;
   } catch (problem) {
     known.safety = null;
+    throw problem;
+  }
+}
+
+async function readFindings() {
+  if (known.hasNoCluster) return;
+  try {
+    known.findings = (await get('findings')).findings;
+  } catch (problem) {
+    known.findings = null;
     throw problem;
   }
 }
@@ -233,6 +245,7 @@ async function readCluster() {
 const kReads = [
   { read: readCluster, everyMs: 1000 },
   { read: readPlatform, everyMs: 5000 },
+  { read: readFindings, everyMs: 5000 },
   { read: readSites, everyMs: 2000, views: ['overview'] },
   { read: readFigures, everyMs: 5000, views: ['overview', 'ring', 'member'] },
   { read: readMetrics, everyMs: 3000, views: ['member'] },

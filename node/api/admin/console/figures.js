@@ -88,14 +88,4 @@ export const failedOf = (hour, name) =>
 export const latencyOf = (hour, name, field = 'percentile99Us') =>
   hour.map((slots) => Math.max(0, ...slots.map((slot) => slot[name][field])) || null);
 
-/** The part of the last minutes' requests that failed, of those with the name. */
-export function recentFailures(hour, name, minutes = 5) {
-  const recent = hour.slice(-minutes * 6).flat();
-  const requests = sum(recent, (slot) => slot[name].requests);
-  return requests > 0 ? sum(recent, (slot) => slot[name].failed) / requests : 0;
-}
-
-/** How many requests were refused in the last minutes because of overload. */
-export const recentlyShed = (hour, minutes = 5) => sum(hour.slice(-minutes * 6).flat(), (slot) => slot.shed);
-
 export const last = (values) => values.findLast((value) => value !== null) ?? null;

@@ -11,7 +11,6 @@ import { forgetItems } from './items.js';
 import { usageView } from './usage.js';
 import { jobsView } from './jobs.js';
 import { forgetScroll, manualView } from './manual.js';
-import { kubectl } from './advice.js';
 import { attention, isMember, verdict } from './attention.js';
 import { seconds } from './text.js';
 
@@ -68,7 +67,11 @@ const noCluster = () =>
       `${known.self?.name ?? 'This node'} is running but stores no data. `,
       known.inPod && [
         'The operator creates the cluster once all its pods run, adds new pods and replaces lost volumes: ',
-        h('code', null, kubectl('describe dyn')),
+        h(
+          'code',
+          null,
+          `kubectl describe dyn${/^[a-z\d-]+$/.test(known.namespace) ? ` --namespace ${known.namespace}` : ''}`,
+        ),
         ' shows what it is waiting for. The following applies only to nodes without the operator. ',
       ],
       'If a cluster exists, ',

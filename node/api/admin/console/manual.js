@@ -41,6 +41,7 @@ const kReference = {
   'reference/redis': 'Redis commands',
   'reference/dynamodb': 'DynamoDB API',
   'reference/export': 'Export format',
+  'reference/measurements': 'Measurements',
 };
 export const kPages = { ...kGuides, ...kReference };
 
@@ -142,7 +143,7 @@ export function render(markdown, page) {
 
 const texts = new Map();
 /** The Markdown of a page; undefined while it is read. */
-export function textOfPage(page, changed) {
+function textOfPage(page, changed) {
   if (!texts.has(page)) {
     texts.set(page, undefined);
     getText(`console/manual/${page}.md`)
@@ -153,14 +154,6 @@ export function textOfPage(page, changed) {
       .catch(() => texts.delete(page)); // Read again with the next change.
   }
   return texts.get(page);
-}
-
-/** Cause and remedy of an alert, in the words of the page on monitoring. */
-export function remedyOf(alert, changed) {
-  const row = textOfPage('monitoring', changed)
-    ?.split('\n')
-    .find((line) => line.startsWith(`| \`${alert}\` |`));
-  return row ? inline(cellsOf(row)[1], 'monitoring') : [];
 }
 
 let scrolledTo = null; // Once for each link, so that the reader can scroll on.

@@ -162,7 +162,7 @@ export function memberView([id], changed) {
         h('span', { class: 'soft' }, ` ${words || 'not a member'}`),
       ),
     ),
-    attentionList(found, changed),
+    attentionList(found),
     factsOf(member),
     lastHour([id], changed),
     h(

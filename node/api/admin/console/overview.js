@@ -3,7 +3,6 @@ import { h, bar, link, morph, tableHead } from './dom.js';
 import { known } from './data.js';
 import { chart, pointed, spark } from './chart.js';
 import { attention, hintsFor, isDown, isMember, isStarting, verdict, newcomers } from './attention.js';
-import { adviceOn } from './advice.js';
 import {
   allRequests,
   chooseSpan,
@@ -25,7 +24,7 @@ import { bytes, micros, percent, plural, rate, whole } from './text.js';
 const kMarks = { good: 'well', warn: 'warning', bad: 'trouble', note: 'note' };
 export const mark = (level) => h('i', { class: `dot ${level}`, role: 'img', 'aria-label': kMarks[level] });
 
-export function attentionList(found, changed) {
+export function attentionList(found) {
   if (found.length === 0) return null;
   const most = 12;
   return h(
@@ -36,19 +35,12 @@ export function attentionList(found, changed) {
       { class: 'attention' },
       found
         .slice(0, most)
-        .map(({ level, text, alert, advice, member }) =>
+        .map(({ level, text, remedy, page }) =>
           h(
             'li',
             { class: level },
             h('strong', null, text),
-            alert &&
-              h(
-                'p',
-                null,
-                advice ? inline(advice, 'sites') : adviceOn(alert, member, changed),
-                ' ',
-                link('manual/monitoring/alerts', 'Manual'),
-              ),
+            h('p', null, inline(`${remedy} [Manual](../${page})`, 'monitoring')),
           ),
         ),
     ),
@@ -229,7 +221,7 @@ export function overviewView(_, changed) {
     'div',
     { class: 'overview', 'data-key': 'overview' },
     h('section', { class: `verdict ${level}` }, h('h1', null, mark(level), title), h('p', null, text)),
-    attentionList(found, changed),
+    attentionList(found),
     lastHour(
       members.map((m) => m.id),
       changed,

@@ -137,6 +137,15 @@ TEST_F(AdminApiTest, HealthAndReadinessAreIndependent) {
   EXPECT_EQ(Ask(verb::get, "/readyz").result_int(), 200u);
 }
 
+TEST_F(AdminApiTest, FindingsHaveTheChecklistOnlyOnRequest) {
+  EXPECT_EQ(Ask(verb::get, "/findings").result_int(), 503u);
+  ClusterExists();
+  const std::string health = Ask(verb::get, "/findings").body();
+  EXPECT_NE(health.find("b (z2) is not responding"), std::string::npos) << health;
+  EXPECT_EQ(health.find("admin-port-open"), std::string::npos);
+  EXPECT_NE(Ask(verb::get, "/findings?checklist=true").body().find("needs no credentials at a"), std::string::npos);
+}
+
 TEST_F(AdminApiTest, AStoppingNodeIsHealthyButNotReady) {
   ClusterExists();
   api_.SetStopping();

@@ -1,0 +1,29 @@
+# The cluster of cluster.yaml as values of the chart dynamo-cluster. If you use the chart, remove cluster.yaml from kustomization.yaml.
+name: store
+spec:
+  version: 0.3.0
+  replicas: 3
+  ring: {partitions: 256}  # Ten for each node that the cluster may ever have. It cannot be changed.
+  racks:  # CHANGE to your zones: kubectl get nodes --label-columns topology.kubernetes.io/zone
+    - {name: a, zone: z1}
+    - {name: b, zone: z2}
+    - {name: c, zone: z3}
+  storage:
+    size: 100Gi
+    # storageClassName: ssd  # CHANGE, unless the default class has SSDs and allows expansion. It cannot be changed later.
+  pod:
+    antiAffinity: Required
+    resources:
+      requests: {cpu: "1", memory: 4Gi}
+      limits: {memory: 4Gi}
+  tls: {peers: OperatorManaged, clients: Required}
+  auth: {enabled: true}
+  admin: {authentication: Token}
+  backup:
+    credentialsSecret: store-s3
+    allowedUrls: [s3://backups/store]  # CHANGE to your bucket, also in backups.yaml.
+  config:
+    shards: 1  # One fewer than the requested cores, and at least one.
+    dynamodb-port: 8000
+    # backup-s3-region: eu-west-1  # CHANGE to the region of your bucket.
+    # backup-s3-endpoint: https://s3.example.org  # CHANGE for storage other than AWS.

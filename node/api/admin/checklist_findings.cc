@@ -1,0 +1,137 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+
+#include "common/base/text.h"
+#include "node/api/admin/findings.h"
+
+namespace dynamo {
+namespace {
+
+constexpr size_t kCopiesMin = 3, kPartitionsOfAMember = 10;
+
+// A line of the checklist that each node meets or misses alone.
+struct NodeRule {
+  const char *id, *level;
+  bool (*is_broken)(const Checkup&);
+  const char *text, *remedy_in_pods, *remedy, *page;  // The text ends before the names of the members.
+};
+
+constexpr std::array kNodeRules{
+    NodeRule{"peers-without-tls", admin::kGrave, [](const Checkup& node) { return !node.setup.peers_need_tls; },
+             "Whoever reaches the peer port can read and change all data at", "Set `spec.tls.peers: OperatorManaged`.",
+             "Set `tls-peer: required`.", "docs/production.md#security"},
+    NodeRule{"admin-port-open", admin::kGrave, [](const Checkup& node) { return !node.admins_need_credentials; },
+             "The admin port needs no credentials at", "Set `spec.admin.authentication: Token`.",
+             "Set `admin-token-file`.", "docs/production.md#security"},
+    NodeRule{"no-users", admin::kGrave, [](const Checkup& node) { return !node.has_users; }, "Clients need no login at",
+             "Create a DynamoUser for each application, and set `spec.auth.enabled: true`.", "Set `auth-users-file`.",
+             "docs/production.md#security"},
+    NodeRule{"clients-without-tls", admin::kWarning, [](const Checkup& node) { return !node.setup.clients_need_tls; },
+             "Clients may connect without TLS at",
+             "Set `spec.tls.clients: Optional`, switch the clients to TLS, and then set `Required`.",
+             "Set `tls-client: optional`, switch the clients to TLS, and then set `required`.",
+             "docs/production.md#security"},
+    NodeRule{"little-memory", admin::kWarning,
+             [](const Checkup& node) { return node.setup.memory_budget_bytes < uint64_t{1} << 30; },
+             "A memory budget below 1 GiB lowers the limits of values and connections at",
+             "Raise `spec.pod.resources.limits.memory`.", "Raise `memory-budget-bytes`.", "docs/production.md#size"},
+    NodeRule{"too-many-shards", admin::kWarning, [](const Checkup& node) { return node.setup.shards > node.cores; },
+             "There are more shards than cores at", "Lower `spec.config.shards`.", "Lower `shards`.",
+             "docs/production.md#size"},
+    NodeRule{"little-free-space", admin::kWarning,
+             [](const Checkup& node) { return node.disk.free_bytes < node.disk.data_bytes; },
+             "The disk has less free space than data at", "Raise `spec.storage.size`, or add nodes.",
+             "Enlarge the disk, or add nodes.", "docs/production.md#size"},
+    NodeRule{"few-open-files", admin::kWarning,
+             [](const Checkup& node) { return node.setup.descriptors_max < 10'000 + (node.disk.data_bytes >> 24); },
+             "The limit of open files is too low for the connections and the data at",
+             "Raise `LimitNOFILE` of the container runtime to 100,000.",
+             "Raise `LimitNOFILE` or `ulimit -Hn` to 100,000.", "docs/production.md#size"},
+    NodeRule{"no-anti-entropy", admin::kWarning, [](const Checkup& node) { return !node.setup.has_anti_entropy; },
+             "Anti-entropy does not run by itself, so tombstones stay, at", "Set `spec.antiEntropy.mode: Continuous`.",
+             "Remove the setting `anti-entropy-interval-ms`.", "docs/operations.md#repair"},
+};
+
+bool IsInRing(const admin::Member& member) { return member.state == "normal" || member.state == "joining"; }
+
+void CheckNodes(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {
+  const auto names_of = [&cluster](const auto& matches) {
+    std::vector<std::string> names;
+    for (const auto& [member, checkup] : cluster.members) {
+      if (matches(checkup)) names.push_back(member.name);
+    }
+    return admin::NamesText(names);
+  };
+  for (const NodeRule& rule : kNodeRules) {
+    const std::string names = names_of([&rule](const Result<Checkup>& node) { return node && rule.is_broken(*node); });
+    if (names.empty()) continue;
+    found->push_back({rule.id, rule.level, fmt::format("{} {}", rule.text, names),
+                      cluster.in_pods() ? rule.remedy_in_pods : rule.remedy, rule.page});
+  }
+  const std::string old =
+      names_of([](const Result<Checkup>& node) { return !node && node.error().code == Errc::kUnsupported; });
+  if (old.empty()) return;
+  found->push_back({"old-release", admin::kWarning,
+                    "An earlier release, whose settings cannot be checked, runs at " + old, "Finish the upgrade.",
+                    "docs/operations.md#upgrade"});
+}
+
+void CheckZones(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {
+  std::map<std::string, uint64_t> capacities;
+  for (const auto& [member, checkup] : cluster.members) {
+    if (IsInRing(member) && !member.zone.empty()) capacities[member.zone] += member.capacity;
+  }
+  if (capacities.size() < kCopiesMin) {
+    return found->push_back(
+        {"few-zones", admin::kWarning, "The members are in fewer than three zones, so one zone's failure can stop keys",
+         cluster.in_pods()
+             ? "Add three racks with a `zone` to `spec.racks`, and set the `replicas` of the old rack to 0."
+             : "Add nodes with the setting `zone` in three zones, and let the others leave.",
+         "docs/production.md#nodes-and-zones"});
+  }
+  const auto [least, most] = std::ranges::minmax_element(capacities, {}, [](const auto& zone) { return zone.second; });
+  if (capacities.size() > kCopiesMin || least->second == most->second) return;
+  found->push_back(
+      {"unequal-zones", admin::kWarning,
+       fmt::format("Each zone holds a copy of all data, but {} has less capacity than {}", least->first, most->first),
+       "Run equally many nodes in each zone.", "docs/production.md#nodes-and-zones"});
+}
+
+void CheckRing(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {
+  const auto members =
+      static_cast<size_t>(std::ranges::count_if(cluster.members, IsInRing, &ExaminedCluster::Member::member));
+  if (members < kCopiesMin) {
+    return found->push_back(
+        {"few-nodes", admin::kGrave, fmt::format("With {}, no key has three copies", CountText(members, "member")),
+         cluster.in_pods() ? "Set `spec.replicas` to 3 or more." : "Add nodes.", "docs/production.md#nodes-and-zones"});
+  }
+  CheckZones(cluster, found);
+  if (cluster.topology.partitions < kPartitionsOfAMember * members) {
+    found->push_back(
+        {"few-partitions", admin::kWarning,
+         fmt::format("{} partitions spread the data unevenly over {} members", cluster.topology.partitions, members),
+         "Restore a backup into a new cluster with ten partitions for each node that it may ever have.",
+         "docs/production.md#partitions"});
+  }
+  for (const admin::Topology::Type& type : cluster.topology.types) {
+    if (type.n_val >= kCopiesMin) continue;
+    found->push_back({"few-copies", type.n_val == 1 ? admin::kGrave : admin::kWarning,
+                      fmt::format("Bucket type {} has only {}", type.name, CountText(type.n_val, "copy", "copies")),
+                      fmt::format("Run `dynamoctl type change {} --n 3`.", type.name), "docs/operations.md#change-n"});
+  }
+}
+
+}  // namespace
+
+std::vector<admin::Finding> FindingsOfChecklist(const ExaminedCluster& cluster) {
+  std::vector<admin::Finding> found;
+  CheckRing(cluster, &found);
+  CheckNodes(cluster, &found);
+  return found;
+}
+
+}  // namespace dynamo
