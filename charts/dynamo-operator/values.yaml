@@ -36,7 +36,7 @@ affinity: {}
 networkPolicy:
   enabled: true
 # Resources for the Prometheus Operator: PodMonitors, alert rules (docs/monitoring.md), and
-# dashboards as ConfigMaps for Grafana's sidecar.
+# dashboards as ConfigMaps for Grafana's sidecar. Each of the three adds a PodMonitor for the operator.
 monitoring:
   podMonitors: false
   rules: false

@@ -46,7 +46,6 @@ def findings(reader: Reader, cluster: str) -> tuple[set[str], int]:
 
 
 def install(reader: Reader, s3: S3Service) -> None:
-    reader.run("helm pull oci://$DYNAMO_REGISTRY/dynamo-operator --untar; install -D dynamo-operator/kubectl-dynamo .local/bin/kubectl-dynamo")
     reader.follow("cp -r")
     (reader.directory / "access-key-id").write_text(s3.access_key_id)
     (reader.directory / "secret-access-key").write_text(s3.secret_access_key)

@@ -1,8 +1,7 @@
 # Values of the chart dynamo-operator.
 clusterWide: true
 replicas: 2
-# These need the Prometheus Operator.
-monitoring:
+monitoring:  # CHANGE: without the Prometheus Operator, delete this whole block. You then get no alerts.
   podMonitors: true
   rules: true
   dashboards: true

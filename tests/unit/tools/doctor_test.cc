@@ -64,9 +64,12 @@ TEST_F(DoctorTest, ExitCodeSaysWhetherAFindingIsGrave) {
             "warning  The latest backup is 31 hours old\n         Make a backup every day.\n"
             "         See docs/production.md#backups\n\n1 finding, 0 grave.\n");
   findings_ = R"({"findings": [{"level": "warning", "text": "a\u001b[2J"}]})";
-  const Outcome grave = Run({});
+  const Outcome unknown = Run({});
+  EXPECT_EQ(unknown.code, 0);
+  EXPECT_THAT(unknown.out, HasSubstr("warning  The backups were not checked"));
+  const Outcome grave = Run({"--backups", "s3://partial"});
   EXPECT_EQ(grave.code, 3);
-  EXPECT_THAT(grave.out, testing::StartsWith("grave    No member has made a backup"));
+  EXPECT_THAT(grave.out, testing::StartsWith("grave    There is no complete backup in s3://partial"));
   EXPECT_THAT(grave.out, HasSubstr("a\\x1b[2J"));
   EXPECT_THAT(Run({"--backups", "s3://partial", "-o", "json"}).out, HasSubstr(R"("id":"no-backup","level":"grave")"));
 }

@@ -47,7 +47,8 @@ void CheckBackups(admin::Client* client, const std::vector<std::string>& urls, s
   const auto age = duration_cast<hours>(system_clock::now().time_since_epoch() - latest);
   if (latest == milliseconds(0)) {
     found->push_back({"no-backup", admin::kGrave, "There is no complete backup in " + admin::NamesText(urls),
-                      fmt::format("Make one now: `dynamoctl backup create {}`.", urls.front()), kPageOnBackups});
+                      fmt::format("Check the URL. If it is right, run `dynamoctl backup create {}`.", urls.front()),
+                      kPageOnBackups});
   } else if (age >= kBackupAgeMax) {
     found->push_back({"old-backup", admin::kWarning, fmt::format("The latest backup is {} hours old", age.count()),
                       "Make a backup every day.", kPageOnBackups});
@@ -75,8 +76,10 @@ Result<std::vector<admin::Finding>> Examine(const Settings& settings, DoctorArgu
   if (!urls.empty()) {
     CheckBackups(&client, urls, &found);
   } else if (!arguments.reads_resources) {
-    found.push_back({"no-backup", admin::kGrave, "No member has made a backup since its start",
-                     "Make a backup every day. If there are backups, name their place with `--backups URL`.",
+    found.push_back({"backups-unknown", admin::kWarning,
+                     "The backups were not checked, because their place is not known",
+                     "Name the place with `--backups URL`, or run `kubectl dynamo doctor`. If there is none, make a "
+                     "backup every day.",
                      kPageOnBackups});
   }
   admin::SortWorstFirst(&found);
