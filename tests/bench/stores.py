@@ -233,9 +233,9 @@ def dynamo_secured(setup: Setup, protocol: str) -> Iterator[Store]:
         yield store
 
 
-def await_replicas() -> None:
+def await_replicas(address: str) -> None:
     """Returns once both replicas of Redis have a write."""
-    with socket.create_connection((ADDRESSES[0], REDIS_PORT)) as primary, primary.makefile("rb") as answers:
+    with socket.create_connection((address, REDIS_PORT)) as primary, primary.makefile("rb") as answers:
         primary.sendall(b"SET ready yes\r\nWAIT 2 0\r\n")
         if [answers.readline(), answers.readline()] != [b"+OK\r\n", b":2\r\n"]:
             raise RuntimeError("the replicas of Redis do not follow")
@@ -244,17 +244,17 @@ def await_replicas() -> None:
 @contextlib.contextmanager
 def redis(setup: Setup, fsync: str) -> Iterator[Store]:
     with tempfile.TemporaryDirectory(prefix="dynamo-redis-") as folder:
-        commands = []
-        for address in ADDRESSES:
+        addresses, commands = setup.addresses(3), []
+        for address in addresses:
             pathlib.Path(folder, address).mkdir()
             command = ["redis-server", "--bind", address, "--port", str(REDIS_PORT), "--dir", f"{folder}/{address}"]
             command += ["--appendonly", "yes", "--appendfsync", fsync, "--save", "", "--protected-mode", "no"]
-            if address != ADDRESSES[0]:
-                command += ["--replicaof", ADDRESSES[0], str(REDIS_PORT)]
+            if address != addresses[0]:
+                command += ["--replicaof", addresses[0], str(REDIS_PORT)]
             commands.append(command)
-        with processes(commands, REDIS_PORT) as pids:
-            await_replicas()
-            yield Store(setup.tools, "redis-wait", [f"{ADDRESSES[0]}:{REDIS_PORT}"], pids, setup.scaled(KEYS))
+        with processes(commands, REDIS_PORT, addresses=addresses) as pids:
+            await_replicas(addresses[0])
+            yield Store(setup.tools, "redis-wait", [f"{addresses[0]}:{REDIS_PORT}"], pids, setup.scaled(KEYS))
 
 
 @contextlib.contextmanager
