@@ -105,6 +105,7 @@ function table(rows, page) {
 
 const kBlocks = [
   [/^<!--[\s\S]*?-->\n?/, () => null],
+  [/^!\[.*\n/, () => null], // The node has no pictures.
   [/^```.*\n([\s\S]*?)^```\n?/m, ([, code]) => h('pre', { tabindex: 0 }, code)],
   [/^(#+) (.+)\n?/, ([, marks, text], page) => h(`h${marks.length}`, { id: anchorOf(text) }, inline(text, page))],
   [/^(?:\|.*\n)+/, ([rows], page) => table(rows.trim().split('\n'), page)],
