@@ -96,6 +96,16 @@ bool IsBelowFloor(const SimDisk& disk, const Topology& topology, const Bytes& st
   return key->key != name.key && (floor->empty() || key->key <= *floor);
 }
 
+// A floor is decided, so it also holds for a former owner that has dropped its fence or has an old one.
+bool IsBelowAnyFloorOfItsFeed(SimCluster& cluster, const Topology& topology, const Bytes& storage_key) {
+  const Result<ObjectKey> key = ParseStorageKey(storage_key);
+  if (!key || table::KindOf(key->bucket) != table::BucketKind::kFeeds) return false;
+  for (size_t i = 0; i < cluster.size(); ++i) {
+    if (IsBelowFloor(cluster.node(i).disk(), topology, storage_key)) return true;
+  }
+  return false;
+}
+
 std::set<NodeId> TokenHolders(const TokenMap& map) { return {map.owners().begin(), map.owners().end()}; }
 
 }  // namespace
@@ -158,6 +168,7 @@ std::vector<std::string> DroppedTooEarly(SimCluster& cluster, size_t index, cons
     const auto lacking = OwnerLacking(cluster, *topology, op.key, *dropped);
     // A node that is behind has compared with the owners that it knows. These may have handed the object on.
     if (!lacking || !OwnerLacking(cluster, *cluster.NewestTopology(), op.key, *dropped)) continue;
+    if (IsBelowAnyFloorOfItsFeed(cluster, *topology, op.key)) continue;
     const Result<ObjectKey> key = ParseStorageKey(op.key);
     wrong.push_back(fmt::format("node {} drops what owner {} lacks of {}", index, *lacking,
                                 key ? ToString(*key) : "a malformed key"));
