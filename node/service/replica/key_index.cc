@@ -121,7 +121,7 @@ void KeyIndex::AddCollected(const KeyValue& object, WriteOps* ops) const {
   ops->push_back(NameOp(object.key, /*has_value=*/true));
   const Result<KeyPtr> key = PlaceStorageKey(object.key, shard_->topology());
   if (key && IsOrdered((*key)->key)) ops->back().value = OrderedEntryOf((*key)->key, object.value);
-  auto note = key ? ExpiryNote(prefix_, **key, object.value, shard_->env.clock->WallNow()) : std::nullopt;
+  auto note = key ? ExpiryNote(prefix_, **key, object.value, shard_->CorrectedWallTime()) : std::nullopt;
   if (note) ops->push_back(std::move(*note));
 }
 
