@@ -30,9 +30,17 @@ struct BackupJob {
   std::string as;                 // The new name of the table that `bucket` names; empty: the same.
   bool resume_only = false;       // Fail unless a member remembers when the operation with this id began.
 
+  // kRestore of tables from the log in `url`, as they were at a time or at a pin. `type` is then that of tables or
+  // empty, and `backup` is empty.
+  static constexpr WallMicros kLatest = UINT64_MAX;
+  WallMicros at_us = 0;
+  std::string pin = {};
+  bool without_tables = false;  // kRestore of a backup: the tables come from the log instead.
+
   // Set by the restore: the types that the cluster has deleted since the backup. Only `type` brings one of them back.
   std::set<std::string> deleted_types = {};
 
+  bool reads_log() const { return at_us != 0 || !pin.empty(); }
   bool Covers(const std::string& bucket_type) const {
     return type.empty() ? !deleted_types.contains(bucket_type) : type == bucket_type;
   }
@@ -55,6 +63,7 @@ struct BackupProgress {
   std::vector<std::string> gaps;  // What may be missing, or is damaged; empty: nothing.
   // kDelete: ids of backups. Those in use would have been deleted, but are being restored or verified.
   std::vector<std::string> deleted, in_use;
+  WallMicros cut_us = 0;   // kCreate, kRestore: the tables are as they were at this time. 0: they are not one cut.
   bool cancelled = false;  // A running job soon fails.
 };
 
@@ -65,11 +74,29 @@ struct BackupSummary {
   bool complete = false;
   bool latest = false;     // Restored if no other is named.
   std::string unreadable;  // Why its manifest cannot be read; empty: it can.
+  WallMicros cut_us = 0;   // As in BackupProgress.
+};
+
+// Each time in it, with both ends, can be restored.
+struct LogInterval {
+  WallMicros earliest_us = 0, latest_us = 0;
+
+  bool operator==(const LogInterval&) const = default;
+};
+// The oldest first. Between two intervals is a *hole*.
+using LogWindow = std::vector<LogInterval>;
+
+struct PinSummary {
+  std::string id, name, table;
+  WallMicros created_us = 0;
 };
 
 struct BackupListing {
   std::vector<BackupSummary> backups;
   bool of_other_cluster = false;  // The folder is known to belong to another cluster.
+  LogWindow log = {};             // Of the log in the folder. Empty: there is none, or it has no base yet.
+  std::vector<PinSummary> pins = {};
+  std::string log_error = {};  // Why the log or its pins cannot be read.
 };
 
 class BackupHandler {
