@@ -57,11 +57,15 @@ class Client {
   template <class Progress = Operation>
   Result<Progress> Start(const std::string& operation_id, const std::string& type, const auto& parameters) {
     boost::json::value body = ToJson(parameters);
-    body.get_object()["type"] = type;
+    body.get_object()["type"] = TypeToSend(type, parameters);
     return Ask("PUT", "/operations/" + operation_id, boost::json::serialize(body)).and_then(FromJson<Progress>);
   }
   // The backups in the folder or S3 bucket.
   Result<Backups> GetBackups(const std::string& url);
+  // Errors of these two: kUnsupported if the node's release has no log of tables.
+  Result<BackupLog> GetBackupLog();
+  // Starts, changes or stops the log. A repetition changes nothing.
+  Result<BackupLog> SetBackupLog(const BackupLogSettings& settings);
   // Whether all data stays available without the node; empty: in the present state. `condensed`: one N may stand for
   // all others.
   Result<Safety> GetSafety(const std::string& without, bool condensed = true);
@@ -76,6 +80,11 @@ class Client {
   Result<std::string> GetMetrics();
 
  private:
+  static std::string TypeToSend(const std::string& type, const auto& /*parameters*/) { return type; }
+  static std::string TypeToSend(const std::string& type, const BackupOperation& operation) {
+    return type == "restore" ? operation.RestoreType() : type;
+  }
+  Result<BackupLog> AskLog(const std::string& method, const std::string& body);
   Result<std::string> Ask(const std::string& method, const std::string& path, const std::string& body = "");
 
   Exchange exchange_;

@@ -420,6 +420,8 @@ struct Repair {
 //  backup         url, backup, full, share
 //  verify-backup  url, backup
 //  restore        url, backup, replace, dry_run, bucket_type, bucket, key, as
+//  restore-tables          as restore, from the log: one of at_ms, latest and pin instead of backup
+//  restore-without-tables  as restore, with without_tables
 //  delete-backup  url, and either backup or keep
 //  cancel-backup  see cancel_backup.h; the answer is the operation that was running
 struct BackupOperation {
@@ -432,11 +434,22 @@ struct BackupOperation {
   std::string as;                        // In the bucket type tables the bucket is a table, and this its new name.
   bool percent_encoded = false;          // Bucket and key are, since JSON holds only UTF-8.
   bool resume_only = false;              // The restore fails unless a member remembers when it began.
+  uint64_t at_ms = 0;                    // Restore tables from the log, as they were at this time since 1970,
+  bool latest = false;                   // or at the latest time that the log has,
+  std::string pin = {};                  // or at this pin.
+  bool without_tables = false;           // Restore all of a backup but its tables.
+
+  bool reads_log() const { return at_ms != 0 || latest || !pin.empty(); }
+  // Earlier releases ignore the last four fields, and would restore a whole backup: they refuse these types.
+  std::string RestoreType() const {
+    return reads_log() ? "restore-tables" : without_tables ? "restore-without-tables" : "restore";
+  }
 
   void Visit(auto& v) {
     v("url", url), v("backup", backup), v("full", full), v("share", share), v("replace", replace);
     v("resumeOnly", resume_only), v("dryRun", dry_run), v("keep", keep), v("except", except);
     v("bucketType", bucket_type), v("bucket", bucket), v("key", key), v("percentEncoded", percent_encoded), v("as", as);
+    v("atMs", at_ms), v("latest", latest), v("pin", pin), v("withoutTables", without_tables);
   }
 };
 
@@ -456,12 +469,48 @@ struct Backup {
   // Ids of backups. Those in use were not deleted, because they are being restored or verified.
   std::vector<std::string> deleted, in_use;
   bool dry_run = false;  // A restore that only counts.
+  uint64_t cut_ms = 0;   // The tables are as they were at this time since 1970. 0: they are not one cut.
 
   void Visit(auto& v) {
     v("id", id), v("type", type), v("state", state), v("error", error), v("url", url), v("backup", backup);
     v("parts", parts), v("partsDone", parts_done), v("objects", objects), v("bytes", bytes);
     v("bytesWritten", bytes_written), v("kept", kept), v("younger", younger), v("gaps", gaps);
-    v("deleted", deleted), v("inUse", in_use), v("expired", expired), v("dryRun", dry_run);
+    v("deleted", deleted), v("inUse", in_use), v("expired", expired), v("dryRun", dry_run), v("cutMs", cut_ms);
+  }
+};
+
+// Times since 1970 to which the log restores tables. Both ends are valid as BackupOperation::at_ms.
+struct LogInterval {
+  uint64_t earliest_ms = 0, latest_ms = 0;
+
+  bool operator==(const LogInterval&) const = default;
+  void Visit(auto& v) { v("earliestMs", earliest_ms), v("latestMs", latest_ms); }
+};
+
+// PUT /backup-log
+struct BackupLogSettings {
+  std::string url;         // Empty: the log stops, and its files stay.
+  uint32_t days = 0;       // 0: those of the running log, or else 35.
+  bool take_over = false;  // The folder may have the log of another cluster, which then can no longer write there.
+
+  void Visit(auto& v) { v("url", url), v("days", days), v("takeOver", take_over); }
+};
+
+// GET and PUT /backup-log
+struct BackupLog {
+  std::string url;  // Empty: the cluster has no log.
+  uint32_t days = 0;
+  std::vector<LogInterval> window;  // Oldest first. Between two intervals is a hole.
+  bool current = false;             // The last interval grows. False before the first base, and in a hole.
+  uint64_t lag_ms = 0;              // The age of the latest restorable time or, without any, of the log.
+  uint64_t ahead_ms = 0;            // Of the stamps, after most clocks were ahead.
+  uint64_t backlog_bytes = 0;       // Of the changes that wait for the destination.
+  std::string error;                // Why the last round, base or deletion has failed.
+  std::string restore_error;        // Why a restore that the DynamoDB API has started fails.
+
+  void Visit(auto& v) {
+    v("url", url), v("days", days), v("window", window), v("current", current), v("lagMs", lag_ms);
+    v("aheadMs", ahead_ms), v("backlogBytes", backlog_bytes), v("error", error), v("restoreError", restore_error);
   }
 };
 
@@ -474,16 +523,31 @@ struct Backups {
     bool complete = false;
     bool latest = false;     // Restored if no other is named.
     std::string unreadable;  // Why it cannot be used; empty: it can.
+    uint64_t cut_ms = 0;     // As in Backup.
 
     void Visit(auto& v) {
       v("id", id), v("beganMs", began_ms), v("endedMs", ended_ms), v("objects", objects), v("bytes", bytes);
       v("bytesWritten", bytes_written), v("complete", complete), v("latest", latest), v("unreadable", unreadable);
+      v("cutMs", cut_ms);
     }
   };
   std::vector<Summary> backups;   // Oldest first.
   bool of_other_cluster = false;  // The folder takes backups of this cluster only with `share`.
+  // A cut of the log that retention keeps. The DynamoDB API shows it as a backup of one table.
+  struct Pin {
+    std::string id, name, table;
+    uint64_t created_ms = 0;
 
-  void Visit(auto& v) { v("backups", backups), v("ofOtherCluster", of_other_cluster); }
+    void Visit(auto& v) { v("id", id), v("name", name), v("table", table), v("createdMs", created_ms); }
+  };
+  std::vector<LogInterval> log = {};  // The window of the log in the folder. Empty: none, or it has no base yet.
+  std::vector<Pin> pins = {};
+  std::string log_error = {};  // Why the log or its pins cannot be read.
+
+  void Visit(auto& v) {
+    v("backups", backups), v("ofOtherCluster", of_other_cluster), v("log", log), v("pins", pins);
+    v("logError", log_error);
+  }
 };
 
 // GET /roots?partition=P
