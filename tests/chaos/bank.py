@@ -54,18 +54,29 @@ class PatientClient(TableClient):
             time.sleep(self.random.uniform(0, THINK_SECONDS_MAX / 2))
 
 
+def create_table(client: PatientClient) -> None:
+    # A repeated CreateTable finds its own table.
+    assert client.send("CreateTable", with_stream("bank", shards=4, id="N")).get("error") in (None, "ResourceInUseException")
+
+
 class Bank:
     def __init__(self) -> None:
         self.ended, self.amounts = threading.Event(), itertools.count(1)
         self.sums: list[int] = []
+        self.times: dict[int, tuple[float, float]] = {}  # By amount: when the transfer began, and when it was acknowledged.
+
+    def update(self, change: int) -> Json:
+        return {"UpdateExpression": "ADD balance :n", "ExpressionAttributeValues": {":n": {"N": str(change)}}}
 
     def run(self, client: PatientClient) -> None:
         while not self.ended.wait(client.random.uniform(0, THINK_SECONDS_MAX)):
             first = client.random.randrange(0, ACCOUNTS, ACCOUNTS_OF_A_BRANCH)
             branch, amount = range(first, first + ACCOUNTS_OF_A_BRANCH), next(self.amounts)
-            updates = [{"Update": account(number) | {"UpdateExpression": "ADD balance :n", "ExpressionAttributeValues": {":n": {"N": str(change)}}}}
-                       for number, change in zip(client.random.sample(branch, 2), (amount, -amount))]  # fmt: skip
+            changes = zip(client.random.sample(branch, 2), (amount, -amount))
+            updates = [{"Update": account(number) | self.update(change)} for number, change in changes]
+            began = time.time()
             client.call("TransactWriteItems", TransactItems=updates, ClientRequestToken=str(amount))
+            self.times[amount] = (began, time.time())
             if client.random.random() < 0.5:
                 found = client.call("TransactGetItems", TransactItems=[{"Get": account(number)} for number in branch])["Responses"]
                 self.sums.append(sum(balance(each.get("Item")) for each in found))
@@ -91,8 +102,7 @@ def main() -> None:
         parser.add_argument(name, required=True)
     arguments = parser.parse_args()
     bank, clients = Bank(), [PatientClient(arguments.nodes.split(","), f"{arguments.seed} {number}") for number in range(CLIENTS)]
-    # A repeated CreateTable finds its own table.
-    assert clients[0].send("CreateTable", with_stream("bank", shards=4, id="N")).get("error") in (None, "ResourceInUseException")
+    create_table(clients[0])
     with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
         running = [pool.submit(bank.run, client) for client in clients]
         sys.stdin.read()
