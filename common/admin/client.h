@@ -62,8 +62,9 @@ class Client {
   }
   // The backups in the folder or S3 bucket.
   Result<Backups> GetBackups(const std::string& url);
-  // Errors of these two: kUnsupported if the node's release has no log of tables.
-  Result<BackupLog> GetBackupLog();
+  // Errors of these two: kUnsupported if the node's release has no log of tables. `last_seen`: as the node has last
+  // read it, which needs no majority.
+  Result<BackupLog> GetBackupLog(bool last_seen = false);
   // Starts, changes or stops the log. A repetition changes nothing.
   Result<BackupLog> SetBackupLog(const BackupLogSettings& settings);
   // Whether all data stays available without the node; empty: in the present state. `condensed`: one N may stand for
@@ -84,7 +85,7 @@ class Client {
   static std::string TypeToSend(const std::string& type, const BackupOperation& operation) {
     return type == "restore" ? operation.RestoreType() : type;
   }
-  Result<BackupLog> AskLog(const std::string& method, const std::string& body);
+  Result<BackupLog> AskLog(const std::string& method, const std::string& query, const std::string& body);
   Result<std::string> Ask(const std::string& method, const std::string& path, const std::string& body = "");
 
   Exchange exchange_;

@@ -47,6 +47,28 @@ test('claims a majority only by an answer about the members that are silent now'
   await tab.context().close();
 });
 
+test('shows the window of the log of tables, with its holes', async () => {
+  const answers = simulatedCluster(4, 64);
+  const topology = answers['/topology']();
+  answers['/topology'] = () => ({ ...topology, types: [{ name: 'tables', policy: 'consistent', nVal: 3 }] });
+  const log = { url: 's3://backups/shop', days: 35, window: [], current: false, lagMs: 12_000, backlogBytes: 0 };
+  answers['/backup-log'] = () => log;
+  const tab = await open(await startServer(answers));
+  const says = (text) => tab.locator('[data-key=log]', { hasText: text }).waitFor();
+  const kinds = () => tab.locator('[data-key=log] td:first-child').allInnerTexts();
+  await says('no base yet');
+
+  const day = (number) => Date.UTC(2027, 0, number, 12);
+  log.window = [1, 3].map((first) => ({ earliestMs: day(first), latestMs: day(first + 1) }));
+  await says('the next base');
+  assert.deepEqual(await kinds(), ['Restorable', 'Hole', 'Restorable', 'Hole']);
+  Object.assign(log, { current: true, lagMs: 7000 });
+  await says('Keeps 35 days in s3://backups/shop · lag 7 s');
+  assert.deepEqual(await kinds(), ['Restorable', 'Hole', 'Restorable']);
+  await shoot(tab, 'log-of-tables');
+  await tab.context().close();
+});
+
 test('says whose jobs are not known, and that a restore found nothing', async () => {
   const answers = simulatedCluster(4, 64); // node2 is down.
   const topology = { ...answers['/topology'](), change: '', changeID: '' };

@@ -23,6 +23,7 @@
 #include "node/api/http/csrf_check.h"
 #include "node/api/riak/http/http_auth.h"
 #include "node/core/redis/key_name.h"
+#include "node/env/handler/recovery_handler.h"
 
 namespace dynamo {
 namespace {
@@ -62,13 +63,16 @@ bool IsChange(std::string_view type) {
   return type == kChangeType || IsMemberOperation(type) || IsLossOperation(type) || KindOfSiteOperation(type);
 }
 
-// A member of an operation; empty if missing.
-std::string TextIn(const std::string& body, std::string_view name) {
+std::optional<std::string> FindText(const std::string& body, std::string_view name) {
   boost::system::error_code error;
   const json::value parsed = json::parse(body, error);
   const json::value* text = !error && parsed.is_object() ? parsed.get_object().if_contains(name) : nullptr;
-  return text != nullptr && text->is_string() ? std::string(text->get_string()) : "";
+  if (text == nullptr || !text->is_string()) return std::nullopt;
+  return std::string(text->get_string());
 }
+
+// A member of an operation; empty if missing.
+std::string TextIn(const std::string& body, std::string_view name) { return FindText(body, name).value_or(""); }
 
 Result<TopologyChange> ChangeOf(const admin::Operation& operation, const std::string& body, const KnownNodes& known) {
   if (IsLossOperation(operation.type)) {
@@ -307,6 +311,11 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
     if (request.method() == beast_http::verb::put) co_return Plan(request.body());
     co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows PUT");
   }
+  if (path == "/backup-log" && sources_.recovery != nullptr) {
+    if (ReadsOnly(request.method())) co_return co_await GetLog(ParseTarget(target));
+    if (request.method() == beast_http::verb::put) co_return co_await PutLog(std::move(request.body()));
+    co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows GET, HEAD, PUT");
+  }
   if (request.method() != beast_http::verb::get && request.method() != beast_http::verb::head) {
     co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows GET, HEAD");
   }
@@ -362,7 +371,7 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
       {Errc::kNotFound,
        "no such resource: available are /healthz /readyz /metrics /identity /topology /members /hints /disk /figures "
        "/locate /safety /roots /plan /backups /operations /operations/{id} /nodes/{node}/{resource} /client/{resource} "
-       "/sites /tables /tables/{name} /usage /findings /console"});
+       "/backup-log /sites /tables /tables/{name} /usage /findings /console"});
 }
 
 // The topology can be large, and is asked for often while partitions move: see If-None-Match.
@@ -468,6 +477,35 @@ Async<HttpResponse> AdminApi::ListBackups(HttpRoute route) {
   co_return Json(HttpStatus::ok, ToJson(ToAdmin(*backups)));
 }
 
+Async<HttpResponse> AdminApi::GetLog(HttpRoute route) {
+  if (route.Parameter("lastSeen") == "true")
+    co_return Json(HttpStatus::ok, ToJson(ToAdmin(sources_.recovery->LastSeenLog())));
+  const auto log = co_await sources_.recovery->ReadLog();
+  co_return log ? Json(HttpStatus::ok, ToJson(ToAdmin(*log))) : JsonError(log.error());
+}
+
+Async<HttpResponse> AdminApi::PutLog(std::string body) {
+  const auto wanted = admin::FromJson<admin::BackupLogSettings>(body);
+  if (!wanted) co_return JsonError(wanted.error());
+  // A misspelled name must not stop the log.
+  if (!FindText(body, "url")) {
+    co_return JsonError(
+        {Errc::kInvalidArgument, "'url' is missing: file:///FOLDER, s3://BUCKET/PREFIX, or empty to stop the log"});
+  }
+  LogSettings settings{.url = wanted->url, .take_over = wanted->take_over};
+  if (wanted->days != 0) {
+    settings.days = wanted->days;
+  } else if (!wanted->url.empty()) {
+    const auto running = co_await sources_.recovery->ReadLog();
+    if (!running) co_return JsonError(running.error());
+    if (!running->url.empty()) settings.days = running->days;
+  }
+  auto log = co_await sources_.recovery->SetLog(std::move(settings));
+  // Its own status is 503, which asks for a retry.
+  if (!log && log.error().code == Errc::kWrongCluster) log.error().code = Errc::kConflict;
+  co_return log ? Json(HttpStatus::ok, ToJson(ToAdmin(*log))) : JsonError(log.error());
+}
+
 Async<HttpResponse> AdminApi::Safety(HttpRoute route) {
   const auto reports = co_await handler_->Reports();
   const auto topology = handler_->CurrentTopology();
@@ -527,6 +565,7 @@ Async<HttpResponse> AdminApi::PutOperation(std::string id, std::string body) {
          "\"delete-bucket-type\", "
          "\"repair\", \"join\", \"leave\", \"cancel\", \"replace\", \"capacity\", \"rebalance\", "
          "\"forget\", \"change\", \"force-topology\", \"accept-loss\", \"backup\", \"verify-backup\", \"restore\", "
+         "\"restore-tables\", \"restore-without-tables\", "
          "\"add-site\", \"share-bucket-type\", \"remove-site\", \"drain-site\", \"resume-site\", "
          "\"delete-backup\", \"delete-backups-except\" or \"cancel-backup\""});
   }

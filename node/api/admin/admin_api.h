@@ -28,6 +28,8 @@
 
 namespace dynamo {
 
+class RecoveryHandler;
+
 // Use it on the thread of shard 0 only. Must outlive all running requests.
 class AdminApi {
  public:
@@ -52,6 +54,7 @@ class AdminApi {
     std::map<std::string, std::string> addresses = {};  // Of the client ports, by the names of their protocols.
     Checkup::Setup setup = {};
     const AdminAuth* auth = nullptr;  // nullptr: authentication is off.
+    RecoveryHandler* recovery = nullptr;
   };
   explicit AdminApi(Sources sources)
       : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}
@@ -81,9 +84,10 @@ class AdminApi {
   HttpResponse TopologyUnless(std::string_view known_tags) const;
   admin::Statistics FiguresSince(uint64_t since_ms) const;
   HttpResponse Statistics(const HttpRoute& route) const;
-  // These two are in admin_findings.cc.
+  // These three are in admin_findings.cc.
   Checkup OwnCheckup() const;
   Async<Result<admin::Findings>> Findings(bool with_checklist);
+  Async<bool> HasTablesWithoutLog();
   HttpResponse ListOperations() const;
   Async<HttpResponse> Locate(HttpRoute route);
   Async<HttpResponse> PutOperation(std::string id, std::string body);
@@ -92,6 +96,8 @@ class AdminApi {
   HttpResponse StartBackup(const std::string& id, const std::string& type, const std::string& body);
   HttpResponse CancelBackup();
   Async<HttpResponse> ListBackups(HttpRoute route);
+  Async<HttpResponse> GetLog(HttpRoute route);
+  Async<HttpResponse> PutLog(std::string body);
   Async<HttpResponse> GetOperation(std::string id);
   Async<HttpResponse> Safety(HttpRoute route);
   HttpResponse Plan(const std::string& body) const;

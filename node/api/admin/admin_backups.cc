@@ -2,24 +2,67 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <utility>
 
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/table/definition.h"
 #include "node/core/version/ordered_bucket.h"
+#include "node/env/handler/recovery_handler.h"
 
 namespace dynamo {
 namespace {
 
-// Earlier releases know no exceptions, and would delete those backups, too: they refuse the last type.
-constexpr std::array<std::pair<std::string_view, BackupJob::Kind>, 5> kBackupOperations = {
+constexpr uint64_t kMicrosPerMilli = 1000;
+// Earlier releases refuse the last three types. Under the others, they would ignore the fields that they do not know,
+// and delete or restore too much.
+constexpr std::array<std::pair<std::string_view, BackupJob::Kind>, 7> kBackupOperations = {
     {{"backup", BackupJob::Kind::kCreate},
      {"verify-backup", BackupJob::Kind::kVerify},
      {"restore", BackupJob::Kind::kRestore},
      {"delete-backup", BackupJob::Kind::kDelete},
-     {"delete-backups-except", BackupJob::Kind::kDelete}}};
+     {"delete-backups-except", BackupJob::Kind::kDelete},
+     {"restore-tables", BackupJob::Kind::kRestore},
+     {"restore-without-tables", BackupJob::Kind::kRestore}}};
 constexpr std::array<std::string_view, 3> kJobStates = {"running", "done", "failed"};
+
+Status CheckSourceOfTables(const admin::BackupOperation& operation, std::string_view type, BackupJob::Kind kind) {
+  constexpr uint64_t kAtMsMax = 253'402'300'799'999;  // The end of the year 9999.
+  const auto refuse = [](const char* why) { return Fail(Errc::kInvalidArgument, why); };
+  const std::array sources{operation.at_ms != 0, operation.latest, !operation.pin.empty(), operation.without_tables};
+  const auto named = std::ranges::count(sources, true);
+  if (named > 1) return refuse("'atMs', 'latest', 'pin' and 'withoutTables' exclude each other");
+  if (named > 0 && kind != BackupJob::Kind::kRestore)
+    return refuse("only a restore takes 'atMs', 'latest', 'pin' or 'withoutTables'");
+  if (type == "restore-tables" && !operation.reads_log())
+    return refuse("restore-tables requires 'atMs', 'latest' or 'pin'");
+  if (type == "restore-without-tables" && operation.reads_log())
+    return refuse("restore-without-tables takes no 'atMs', 'latest' or 'pin'");
+  if ((operation.without_tables || type == "restore-without-tables") && operation.bucket_type == kTablesType)
+    return refuse("a restore without tables cannot select tables");
+  if (!operation.reads_log()) return {};
+  if (operation.at_ms > kAtMsMax) return refuse("'atMs' is too large: it counts milliseconds since 1970");
+  if (!operation.backup.empty()) return refuse("a restore from the log takes no 'backup'");
+  if ((!operation.bucket_type.empty() && operation.bucket_type != kTablesType) || !operation.key.empty())
+    return refuse("the log restores only whole tables: take other objects from a backup");
+  return {};
+}
+
+// Rounds inward. An interval within one millisecond has no time that a request could name.
+std::vector<admin::LogInterval> WindowInMillis(const LogWindow& window) {
+  std::vector<admin::LogInterval> out;
+  for (const LogInterval& interval : window) {
+    const admin::LogInterval rounded{(interval.earliest_us + kMicrosPerMilli - 1) / kMicrosPerMilli,
+                                     interval.latest_us / kMicrosPerMilli};
+    if (rounded.earliest_ms <= rounded.latest_ms) out.push_back(rounded);
+  }
+  return out;
+}
+
+uint64_t WholeMillisOf(Duration duration) {
+  return static_cast<uint64_t>(std::chrono::floor<std::chrono::milliseconds>(std::max(duration, Duration(0))).count());
+}
 
 }  // namespace
 
@@ -39,6 +82,7 @@ Result<BackupJob> FromAdmin(const admin::BackupOperation& operation, std::string
       (operation.bucket_type != kTablesType || operation.bucket.empty() || !table::IsValidName(operation.as))) {
     return Fail(Errc::kInvalidArgument, "a new name needs a table, and has 3 to 255 letters, digits, '_', '.' or '-'");
   }
+  if (const Status valid = CheckSourceOfTables(operation, type, kind->second); !valid) return Fail(valid.error());
   BackupJob job;
   job.kind = kind->second;
   job.url = operation.url;
@@ -52,6 +96,9 @@ Result<BackupJob> FromAdmin(const admin::BackupOperation& operation, std::string
   job.resume_only = operation.resume_only;
   job.type = operation.bucket_type;
   job.as = operation.as;
+  job.at_us = operation.latest ? BackupJob::kLatest : operation.at_ms * kMicrosPerMilli;
+  job.pin = operation.pin;
+  job.without_tables = operation.without_tables || type == "restore-without-tables";
   const auto decoded = [&operation](const std::string& name) {
     return operation.percent_encoded ? PercentDecode(name, /*plus_is_space=*/false) : name;
   };
@@ -84,19 +131,36 @@ admin::Backup ToAdmin(const BackupProgress& progress) {
   out.deleted = progress.deleted;
   out.in_use = progress.in_use;
   out.dry_run = progress.job.dry_run;
+  const WallMicros asked_us = progress.job.at_us == BackupJob::kLatest ? 0 : progress.job.at_us;
+  out.cut_ms = (progress.cut_us != 0 ? progress.cut_us : asked_us) / kMicrosPerMilli;
   return out;
 }
 
 admin::Backups ToAdmin(const BackupListing& listing) {
-  constexpr uint64_t kMicrosPerMilli = 1000;
   admin::Backups out;
   out.of_other_cluster = listing.of_other_cluster;
   for (const BackupSummary& backup : listing.backups) {
     out.backups.push_back({backup.id, backup.began_us / kMicrosPerMilli, backup.ended_us / kMicrosPerMilli,
                            backup.objects, backup.bytes, backup.bytes_written, backup.complete, backup.latest,
-                           backup.unreadable});
+                           backup.unreadable, backup.cut_us / kMicrosPerMilli});
   }
+  out.log = WindowInMillis(listing.log);
+  for (const PinSummary& pin : listing.pins)
+    out.pins.push_back({pin.id, pin.name, pin.table, pin.created_us / kMicrosPerMilli});
+  out.log_error = listing.log_error;
   return out;
+}
+
+admin::BackupLog ToAdmin(const LogStatus& log) {
+  return {.url = log.url,
+          .days = log.days,
+          .window = WindowInMillis(log.window),
+          .current = log.is_current,
+          .lag_ms = WholeMillisOf(log.lag),
+          .ahead_ms = WholeMillisOf(log.ahead),
+          .backlog_bytes = log.backlog_bytes,
+          .error = log.error,
+          .restore_error = log.restore_error};
 }
 
 }  // namespace dynamo

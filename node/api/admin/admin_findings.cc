@@ -10,9 +10,17 @@
 #include "node/api/admin/admin_member_changes.h"
 #include "node/api/admin/admin_sites.h"
 #include "node/api/admin/findings.h"
+#include "node/env/handler/recovery_handler.h"
 
 namespace dynamo {
 namespace {
+
+// Of GET /tables.
+struct NamesOfTables {
+  std::vector<std::string> tables;
+
+  void Visit(auto& v) { v("tables", tables); }
+};
 
 Result<Checkup> CheckupIn(const Result<AdminReply>& reply) {
   if (!reply) return Fail(reply.error());
@@ -33,6 +41,16 @@ Checkup AdminApi::OwnCheckup() const {
       own.backup_url = std::move(job.url);
   }
   return own;
+}
+
+// False also if the catalog does not answer, for which there are other findings.
+Async<bool> AdminApi::HasTablesWithoutLog() {
+  if (sources_.recovery == nullptr || !sources_.describe_table) co_return false;
+  const auto log = co_await sources_.recovery->ReadLog();
+  if (!log || !log->url.empty()) co_return false;
+  const auto described = co_await sources_.describe_table("");
+  const auto names = described.and_then(admin::FromJson<NamesOfTables>);
+  co_return names && !names->tables.empty();
 }
 
 Async<Result<admin::Findings>> AdminApi::Findings(bool with_checklist) {
@@ -62,6 +80,8 @@ Async<Result<admin::Findings>> AdminApi::Findings(bool with_checklist) {
     if (sites) cluster.sites = ToAdmin(*topology, *sites);
   }
   if (sources_.in_pod) cluster.pod_namespace = sources_.pod_namespace;
+  if (sources_.recovery != nullptr) cluster.log = ToAdmin(sources_.recovery->LastSeenLog());
+  if (with_checklist) cluster.has_tables_without_log = co_await HasTablesWithoutLog();
 
   all.findings = FindingsOfHealth(cluster);
   if (with_checklist) std::ranges::move(FindingsOfChecklist(cluster), std::back_inserter(all.findings));

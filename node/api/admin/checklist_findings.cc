@@ -125,12 +125,20 @@ void CheckRing(const ExaminedCluster& cluster, std::vector<admin::Finding>* foun
   }
 }
 
+void CheckForLog(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {
+  if (!cluster.has_tables_without_log) return;
+  found->push_back({"no-log", admin::kGrave, "The tables have no log, so they cannot be restored to a point in time",
+                    cluster.in_pods() ? "Set `spec.backup.log.url`." : "Run `dynamoctl backup log URL`.",
+                    "docs/backup.md#point-in-time-recovery"});
+}
+
 }  // namespace
 
 std::vector<admin::Finding> FindingsOfChecklist(const ExaminedCluster& cluster) {
   std::vector<admin::Finding> found;
   CheckRing(cluster, &found);
   CheckNodes(cluster, &found);
+  CheckForLog(cluster, &found);
   return found;
 }
 

@@ -27,6 +27,8 @@ struct ExaminedCluster {
   // The remedies are for the place where the examining node runs. nullopt: not in a pod; empty: in an unknown
   // namespace.
   std::optional<std::string> pod_namespace = {};
+  admin::BackupLog log = {};
+  bool has_tables_without_log = false;  // Only for the checklist.
 
   bool in_pods() const { return pod_namespace.has_value(); }
 };

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "common/admin/log_window.h"
 #include "common/admin/ranges.h"
 #include "common/base/bytes_text.h"
 #include "common/base/text.h"
@@ -17,6 +18,7 @@ using admin::kGrave, admin::kNote, admin::kWarning;
 
 constexpr char kReplacePage[] = "docs/operations.md#replace-a-lost-node";
 constexpr char kAlertsPage[] = "docs/monitoring.md#alerts";
+constexpr char kLogPage[] = "docs/reference/backup.md#the-log-of-tables";
 
 // People paste the commands of a remedy into a shell.
 bool IsKubernetesName(std::string_view name) {
@@ -34,6 +36,7 @@ class HealthCheck {
     CheckRequests();
     CheckChange();
     CheckSites();
+    CheckLog();
     return std::move(found_);
   }
 
@@ -276,6 +279,42 @@ class HealthCheck {
           fmt::format("Site {}: {}, lag {}{}", site.name, site.state, admin::LagText(site.lag_ms),
                       site.message.empty() ? "" : "; " + site.message),
           ForSite(site.state));
+    }
+  }
+
+  // The thresholds are those of the alerts.
+  void CheckLog() {
+    constexpr uint64_t kLateMs = 300'000, kAheadMs = 60'000;
+    const admin::BackupLog& log = cluster_->log;
+    if (!log.restore_error.empty()) {
+      Add("restore-fails", kWarning, "The restore of a table fails: " + log.restore_error,
+          {"The cluster repeats the restore. Remove the cause, or delete the new table to give up.", kLogPage});
+    }
+    if (log.url.empty()) return;
+    const std::string why = log.error.empty() ? "" : ": " + log.error;
+    const std::string check = "Check that the nodes can write to the log's destination, and that all members are up.";
+    std::vector<admin::LogHole> holes = admin::HolesOf(log.window, log.current);
+    if (!holes.empty() && !log.current) {
+      Add("log-hole", kGrave, fmt::format("The log of tables has had a hole {}{}", admin::HoleText(holes.back()), why),
+          {check + " The hole ends with the next base.", kLogPage});
+      holes.pop_back();
+    } else if (log.lag_ms > kLateMs) {
+      Add("log-late", kWarning,
+          fmt::format("The log of tables {} {}{}", log.window.empty() ? "has no base after" : "is late by",
+                      admin::LagText(log.lag_ms), why),
+          {check, kLogPage});
+    } else if (!log.error.empty()) {
+      Add("log-fails", kWarning, "The log of tables has an error" + why, {check, kLogPage});
+    }
+    if (!holes.empty()) {
+      Add("log-had-hole", kNote, "Tables cannot be restored to the times " + admin::HoleText(holes.back()),
+          {"The hole has ended. `dynamoctl backup log` shows all times that can be restored.", kLogPage});
+    }
+    if (log.ahead_ms > kAheadMs) {
+      Add("log-ahead", kWarning,
+          fmt::format("The stamps of the log of tables are {} ahead, so a restore may miss its time by 20 s",
+                      admin::LagText(log.ahead_ms)),
+          {"Most clocks were ahead. Check their synchronization, and wait until the time has caught up.", kLogPage});
     }
   }
 

@@ -9,6 +9,7 @@ export const known = {
   self: null, // The node that serves this page.
   topology: null,
   sites: null, // As /sites; null: the cluster is no site, or this node cannot tell.
+  log: null, // As /backup-log; null: the cluster has no tables, or this node cannot tell.
   hasNoCluster: false,
   isRemoved: false, // This node was a member. The others no longer talk to it.
   figures: new Map(), // By node id: the last answer to /figures, with `slots`: what happened in each interval.
@@ -60,6 +61,11 @@ async function readTopology() {
 
 async function readSites() {
   known.sites = known.topology?.site ? await get('sites').catch(() => null) : null;
+}
+
+async function readLog() {
+  const hasTables = known.topology?.types.some(({ name }) => name === 'tables');
+  known.log = hasTables ? await get('backup-log?lastSeen=true').catch(() => null) : null;
 }
 
 async function readChange() {
@@ -247,6 +253,7 @@ const kReads = [
   { read: readPlatform, everyMs: 5000 },
   { read: readFindings, everyMs: 5000 },
   { read: readSites, everyMs: 2000, views: ['overview'] },
+  { read: readLog, everyMs: 2000, views: ['overview'] },
   { read: readFigures, everyMs: 5000, views: ['overview', 'ring', 'member'] },
   { read: readMetrics, everyMs: 3000, views: ['member'] },
   { read: readSafety, everyMs: 10_000, views: ['overview'] },

@@ -5,7 +5,7 @@ import { get, start } from './api.js';
 import { confirmed } from './dialog.js';
 import { mark } from './overview.js';
 import { nameOfChange, progressOf } from './ring.js';
-import { bytes, encode, list, plural, whole } from './text.js';
+import { bytes, encode, list, momentOf, plural, whole } from './text.js';
 
 const kTitles = {
   repair: 'Repair',
@@ -66,6 +66,7 @@ function detailsOf(operation) {
       kept > 0 && `${whole(kept)} already existed`,
       younger > 0 && `${whole(younger)} written or deleted since it began`,
       expired > 0 && `${whole(expired)} expired`,
+      operation.cutMs > 0 && `tables as of ${momentOf(operation.cutMs)}`,
       [backup, url].filter(Boolean).join(' in '),
     ],
     but: foundNothing ? 'found no objects to restore' : inUse.length > 0 && `skipped backups in use: ${list(inUse)}`,

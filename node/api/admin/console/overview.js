@@ -1,5 +1,6 @@
 // Is the cluster well? Who are its members, and what did they do in the last hour?
 import { h, bar, link, morph, tableHead } from './dom.js';
+import { logSection } from './backup_log.js';
 import { known } from './data.js';
 import { chart, pointed, spark } from './chart.js';
 import { attention, hintsFor, isDown, isMember, isStarting, verdict, newcomers } from './attention.js';
@@ -229,5 +230,6 @@ export function overviewView(_, changed) {
     membersTable(members),
     newcomersView(),
     sitesTable(known.sites),
+    logSection(known.log),
   );
 }

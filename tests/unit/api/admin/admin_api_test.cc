@@ -10,6 +10,7 @@
 #include "common/admin/json.h"
 #include "node/api/admin/admin_backups.h"
 #include "node/core/redis/key_name.h"
+#include "node/env/handler/recovery_handler.h"
 #include "tests/unit/api/fake_backups.h"
 #include "tests/unit/api/fake_handler.h"
 #include "tests/unit/api/socket_fixture.h"
@@ -98,6 +99,33 @@ class FakeAdmin : public AdminHandler {
   std::vector<TopologyChange> changed;
 };
 
+class FakeLogOfTables : public RecoveryHandler {
+ public:
+  Async<Result<LogStatus>> ReadLog() override {
+    if (is_down) co_return Fail(Errc::kUnavailable, "the catalog does not answer");
+    co_return log;
+  }
+  LogStatus LastSeenLog() const override { return log; }
+  Async<Result<LogStatus>> SetLog(LogSettings settings) override {
+    if (settings.url == "file:///other" && !settings.take_over) co_return Fail(Errc::kWrongCluster, "of another");
+    log.url = settings.url;
+    log.days = settings.days;
+    co_return log;
+  }
+  Async<Result<Pin>> CreatePin(std::string, table::TablePtr, table::TableSize) override {
+    co_return Fail(Errc::kUnsupported, "");
+  }
+  Async<Result<Pin>> LoadPin(std::string) override { co_return Fail(Errc::kUnsupported, ""); }
+  Async<Result<std::vector<Pin>>> ListPins() override { co_return Fail(Errc::kUnsupported, ""); }
+  Async<Status> DeletePin(std::string) override { co_return Fail(Errc::kUnsupported, ""); }
+  Async<Result<table::Definition>> StartRestore(TableRestore) override { co_return Fail(Errc::kUnsupported, ""); }
+  Async<Result<std::string>> DescribeTables() { co_return tables; }
+
+  LogStatus log;
+  bool is_down = false;
+  std::string tables = R"({"tables":[]})";
+};
+
 class AdminApiTest : public testing::Test {
  protected:
   AdminApiTest() {
@@ -126,9 +154,60 @@ class AdminApiTest : public testing::Test {
   FakeBackups backups_;
   Metrics metrics_;
   StatisticsHistory history_{&metrics_};
-  AdminApi api_{AdminApi::Sources{&admin_, &backups_, &metrics_, [] { return admin::Disk{100, 60, 20, 30, false}; },
-                                  &history_, 2}};
+  FakeLogOfTables recovery_;
+  AdminApi api_{AdminApi::Sources{.handler = &admin_,
+                                  .backups = &backups_,
+                                  .metrics = &metrics_,
+                                  .disk = [] { return admin::Disk{100, 60, 20, 30, false}; },
+                                  .history = &history_,
+                                  .cores = 2,
+                                  .describe_table = [this](const std::string&) { return recovery_.DescribeTables(); },
+                                  .recovery = &recovery_}};
 };
+
+TEST_F(AdminApiTest, TheLogKeepsItsDaysAndStopsOnlyForAnEmptyUrl) {
+  const auto days_after = [this](const char* body) {
+    return admin::FromJson<admin::BackupLog>(Ask(verb::put, "/backup-log", body).body()).value().days;
+  };
+  EXPECT_EQ(days_after(R"({"url":"file:///b"})"), 35u);
+  EXPECT_EQ(days_after(R"({"url":"file:///b","days":90})"), 90u);
+  EXPECT_EQ(Ask(verb::put, "/backup-log", R"({"url":"file:///other"})").result_int(), 409u);
+  EXPECT_EQ(days_after(R"({"url":"file:///other","takeOver":true})"), 90u);
+  for (const char* body : {"", "{}", R"({"URL":"file:///b"})", R"({"url":null})"})
+    EXPECT_EQ(Ask(verb::put, "/backup-log", body).result_int(), 400u) << body;
+  EXPECT_EQ(Ask(verb::delete_, "/backup-log").result_int(), 405u);
+  recovery_.is_down = true;
+  EXPECT_EQ(Ask(verb::put, "/backup-log", R"({"url":"file:///b"})").result_int(), 503u);
+  EXPECT_EQ(recovery_.log.url, "file:///other");
+  EXPECT_EQ(Ask(verb::put, "/backup-log", R"({"url":""})").result_int(), 200u);
+  EXPECT_EQ(recovery_.log.url, "");
+}
+
+TEST_F(AdminApiTest, ShowsTheLastSeenLogWithoutTheCatalog) {
+  recovery_.log = {"s3://b", 7, {{1000, 9000}}, true, std::chrono::seconds(12), std::chrono::seconds(1), 5, "e", "r"};
+  const std::string shown = Ask(verb::get, "/backup-log").body();
+  EXPECT_EQ(shown, R"({"url":"s3://b","days":7,"window":[{"earliestMs":1,"latestMs":9}],"current":true,)"
+                   R"("lagMs":12000,"aheadMs":1000,"backlogBytes":5,"error":"e","restoreError":"r"})"
+                   "\n");
+  recovery_.is_down = true;
+  EXPECT_EQ(Ask(verb::get, "/backup-log").result_int(), 503u);
+  EXPECT_EQ(Ask(verb::get, "/backup-log?lastSeen=true").body(), shown);
+  EXPECT_FALSE(NeedsNoCredentials("/backup-log"));
+}
+
+TEST_F(AdminApiTest, MissesALogOnlyIfThereAreTables) {
+  ClusterExists();
+  const auto finds = [this](const char* id) {
+    return Ask(verb::get, "/findings?checklist=true").body().find(id) != std::string::npos;
+  };
+  EXPECT_FALSE(finds("no-log"));
+  recovery_.tables = R"({"tables":["orders"]})";
+  EXPECT_TRUE(finds("no-log"));
+  recovery_.log.url = "s3://b";
+  recovery_.log.lag = std::chrono::minutes(6);
+  EXPECT_FALSE(finds("no-log"));
+  EXPECT_TRUE(finds("log-late"));
+}
 
 TEST_F(AdminApiTest, HealthAndReadinessAreIndependent) {
   EXPECT_EQ(Ask(verb::get, "/healthz").result_int(), 200u);

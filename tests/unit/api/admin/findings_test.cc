@@ -20,6 +20,7 @@ ExaminedCluster SoundCluster() {
   ExaminedCluster cluster{};
   cluster.topology.partitions = 256;
   cluster.topology.types = {{"tables", "consistent", "sync"}};
+  cluster.log = {"s3://b", 35, {{5000, 9000}}, true, 300'000, 60'000, 0, "", ""};
   for (const std::string number : {"1", "2", "3"}) {
     const Checkup checkup{.state = "normal",
                           .setup = {4 * kGiB, 100'000, 1, true, true, true},
@@ -77,6 +78,13 @@ TEST(Findings, NameEachFaultOfHealth) {
        {"requests-shed", [](auto&, auto&, auto& node) { node.shed = 1; }},
        {"hints-wait", [](auto&, auto&, auto& node) { node.hints_wait = true; }},
        {"change-waits", [](auto& all, auto&, auto&) { all.change.waits = {{{1}, {"id1"}, {}}}; }},
+       {"log-late", [](auto& all, auto&, auto&) { ++all.log.lag_ms; }},
+       {"log-late", [](auto& all, auto&, auto&) { all.log = {"s3://b", 35, {}, false, 300'001, 0, 0, "denied", ""}; }},
+       {"log-hole", [](auto& all, auto&, auto&) { all.log.current = false, ++all.log.lag_ms; }},
+       {"log-had-hole", [](auto& all, auto&, auto&) { all.log.window.push_back({10'000, 11'000}); }},
+       {"log-fails", [](auto& all, auto&, auto&) { all.log.error = "denied"; }},
+       {"log-ahead", [](auto& all, auto&, auto&) { ++all.log.ahead_ms; }},
+       {"restore-fails", [](auto& all, auto&, auto&) { all.log.restore_error = "damaged"; }},
        {"site-stale", [](auto& all, auto&, auto&) { all.sites.stale = true; }},
        {"site-drained", [](auto& all, auto&, auto&) { all.sites.drained = true; }},
        {"site-lags", [](auto& all, auto&, auto&) { all.sites.sites.emplace_back().state = "unreachable"; }}});
@@ -99,6 +107,7 @@ TEST(Findings, NameEachDepartureFromTheChecklist) {
        {"little-free-space", [](auto&, auto&, auto& node) { node.disk.free_bytes = 39 * kGiB; }},
        {"few-open-files", [](auto&, auto&, auto& node) { node.setup.descriptors_max = 12'000; }},
        {"no-anti-entropy", [](auto&, auto&, auto& node) { node.setup.has_anti_entropy = false; }},
+       {"no-log", [](auto& all, auto&, auto&) { all.has_tables_without_log = true; }},
        {"old-release", [](auto& all, auto&, auto&) { all.members[0].checkup = Fail(Errc::kUnsupported, ""); }}});
 }
 
