@@ -15,10 +15,12 @@
 #include <vector>
 
 #include "common/admin/client.h"
+#include "common/admin/log_window.h"
 #include "common/admin/restore_outcome.h"
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/version/ordered_bucket.h"
+#include "tools/dynamoctl/backup_log_command.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/output_text.h"
 
@@ -34,6 +36,7 @@ constexpr int kGapsExitCode = 3;
 struct BackupArguments {
   std::string type, operation_id;
   admin::BackupOperation operation;
+  std::string at;  // As typed.
 };
 
 std::string DrawId(const std::string& type) {
@@ -83,7 +86,15 @@ std::string NamesText(const admin::BackupOperation& operation) {
   return names;
 }
 
+std::string OutcomeOfLogText(const admin::Backup& job, const admin::BackupOperation& operation) {
+  const std::string time = admin::MomentText(job.cut_ms);
+  if (admin::RestoredNothing(job)) return fmt::format("the log has no objects{} at {}", NamesText(operation), time);
+  return fmt::format("tables as of {}: {}, {} {}", time, CountText(job.objects, "object"), BytesText(job.bytes),
+                     operation.dry_run ? "would be restored" : "restored");
+}
+
 std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& operation) {
+  if (operation.reads_log()) return OutcomeOfLogText(job, operation);
   const std::string objects = fmt::format("{}, {}", CountText(job.objects, "object"), BytesText(job.bytes));
   if (job.type == "delete-backup") {
     const std::string with = job.deleted.empty() ? "" : fmt::format("{} and ", fmt::join(job.deleted, ", "));
@@ -106,7 +117,8 @@ std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& 
                            ? ". If a member is down, that includes the minute before: repeat the restore later"
                            : "");
   }
-  return fmt::format("backup {}: {}, {} written", job.backup, objects, BytesText(job.bytes_written));
+  return fmt::format("backup {}: {}, {} written{}", job.backup, objects, BytesText(job.bytes_written),
+                     job.cut_ms == 0 ? "" : "; tables as of " + admin::MomentText(job.cut_ms));
 }
 
 // Other names go as they are, since older nodes do not decode them.
@@ -153,14 +165,29 @@ Status Cancel(const Settings& settings) {
   return {};
 }
 
+void PrintLogOfFolder(const Settings& settings, const admin::Backups& listed) {
+  if (!listed.log_error.empty()) PrintMessage(*settings.err, "the log of tables cannot be read: " + listed.log_error);
+  if (!listed.log.empty()) *settings.out << "\nThe log of tables:\n" << DescribeWindow(listed.log, /*current=*/true);
+  if (listed.pins.empty()) return;
+  std::vector<Row> rows;
+  rows.reserve(listed.pins.size());
+  for (const admin::Backups::Pin& pin : listed.pins)
+    rows.push_back({LineText(pin.id), TimeText(pin.created_ms), LineText(pin.table), LineText(pin.name)});
+  *settings.out << '\n';
+  PrintTable(*settings.out, {"PIN", "CREATED (UTC)", "TABLE", "NAME"}, rows);
+}
+
 Status List(const Settings& settings, const std::string& url) {
   const auto backups = admin::Client(settings.admin, kListTimeout).GetBackups(url);
   if (!backups) return Fail(backups.error());
   if (settings.json()) return PrintJson(settings, ToJson(*backups));
-  if (backups->backups.empty() && url.find("//", url.find("://") + 3) != std::string::npos) {
+  if (backups->backups.empty() && backups->log.empty() && url.find("//", url.find("://") + 3) != std::string::npos) {
     *settings.err << "dynamoctl: there is no backup in " << url
                   << "; check the double slash in the path, which is not the same as a single slash\n";
   }
+  Row heads{"BACKUP", "BEGAN (UTC)", "TOOK", "OBJECTS", "SIZE", "WRITTEN", "STATE"};
+  const bool has_cuts = std::ranges::any_of(backups->backups, [](const auto& backup) { return backup.cut_ms != 0; });
+  if (has_cuts) heads.emplace_back("TABLES AS OF");
   std::vector<Row> rows;
   for (const admin::Backups::Summary& backup : backups->backups) {
     if (!backup.unreadable.empty()) {
@@ -171,13 +198,64 @@ Status List(const Settings& settings, const std::string& url) {
     rows.push_back({backup.id, TimeText(backup.began_ms), SecondsText(took), std::to_string(backup.objects),
                     BytesText(backup.bytes), BytesText(backup.bytes_written),
                     backup.complete ? "complete" : "incomplete"});
+    if (backup.cut_ms != 0) rows.back().push_back(admin::MomentText(backup.cut_ms));
   }
-  PrintTable(*settings.out, {"BACKUP", "BEGAN (UTC)", "TOOK", "OBJECTS", "SIZE", "WRITTEN", "STATE"}, rows);
+  PrintTable(*settings.out, heads, rows);
+  PrintLogOfFolder(settings, *backups);
   return {};
 }
 
+Result<uint64_t> LatestTimeIn(const std::string& url, admin::Client& client) {
+  const auto listed = client.GetBackups(url);
+  if (!listed) return Fail(listed.error());
+  if (!listed->log.empty()) return listed->log.back().latest_ms;
+  if (!listed->log_error.empty()) return Fail(Errc::kCorrupt, listed->log_error);
+  return Fail(Errc::kNotFound, fmt::format("there is no log of tables in {}, or it has no base yet", url));
+}
+
+// The time that --at names.
+Result<uint64_t> TimeToRestore(const BackupArguments& arguments, admin::Client& client) {
+  using namespace std::chrono;
+  constexpr seconds kClockErrorMax{5};
+  if (arguments.at == "latest") {
+    if (arguments.operation_id.empty()) return LatestTimeIn(arguments.operation.url, client);
+    const auto begun = client.GetOperation<admin::Backup>(arguments.operation_id);
+    if (!begun && begun.error().code != Errc::kNotFound) return Fail(begun.error());
+    return begun && begun->cut_ms != 0 ? begun->cut_ms : LatestTimeIn(arguments.operation.url, client);
+  }
+  const auto at_ms = admin::ParseMoment(arguments.at);
+  const auto now = floor<milliseconds>(system_clock::now().time_since_epoch());
+  if (!at_ms || milliseconds(*at_ms) <= now + kClockErrorMax) return at_ms;
+  // This machine's clock may be behind.
+  if (*at_ms <= LatestTimeIn(arguments.operation.url, client).value_or(0)) return at_ms;
+  return Fail(Errc::kInvalidArgument, fmt::format("{} is in the future: it is {} now", admin::MomentText(*at_ms),
+                                                  admin::MomentText(static_cast<uint64_t>(now.count()))));
+}
+
 // Says first what will happen.
-Status Restore(const Settings& settings, BackupArguments arguments) {
+Status RestoreFromLog(const Settings& settings, BackupArguments arguments) {
+  admin::BackupOperation& operation = arguments.operation;
+  if (!arguments.at.empty()) {
+    admin::Client client(settings.admin, kListTimeout);
+    const auto at_ms = TimeToRestore(arguments, client);
+    if (!at_ms) return Fail(at_ms.error());
+    operation.at_ms = *at_ms;
+  }
+  const std::string time =
+      operation.pin.empty() ? admin::MomentText(operation.at_ms) : "pin " + LineText(operation.pin);
+  if (!settings.json()) {
+    *settings.out << fmt::format("Restoring {} as of {}. Existing tables are not changed.",
+                                 operation.bucket.empty() ? "all tables" : "table " + LineText(operation.bucket), time)
+                  << (operation.dry_run ? " This is a dry run: objects are only counted.\n" : "\n") << std::flush;
+  }
+  Status done = RunJob(settings, arguments);
+  if (!done && done.error().code == Errc::kUnavailable && arguments.at == "latest")
+    done.error().message += fmt::format("; to continue this restore, use --at {} instead of latest", time);
+  return done;
+}
+
+// Says first what will happen.
+Status RestoreBackup(const Settings& settings, BackupArguments arguments) {
   admin::BackupOperation& operation = arguments.operation;
   const auto known = admin::Client(settings.admin, kListTimeout).GetBackups(operation.url);
   if (!known) return Fail(known.error());
@@ -191,14 +269,26 @@ Status Restore(const Settings& settings, BackupArguments arguments) {
   if (!backup->unreadable.empty()) return Fail(Errc::kCorrupt, backup->unreadable);
   operation.backup = backup->id;
   if (!settings.json()) {
-    *settings.out << fmt::format("Restoring backup {} from {} UTC ({}). Objects deleted since then will reappear. {}.",
-                                 backup->id, TimeText(backup->began_ms), CountText(backup->objects, "object"),
-                                 operation.replace
-                                     ? "Existing objects are replaced, unless they are written during the restore"
-                                     : "Existing objects are not changed")
+    *settings.out << fmt::format(
+                         "Restoring backup {} from {} UTC ({}){}. Objects deleted since then will reappear. {}.",
+                         backup->id, TimeText(backup->began_ms), CountText(backup->objects, "object"),
+                         operation.without_tables ? " without its tables" : "",
+                         operation.replace ? "Existing objects are replaced, unless they are written during the restore"
+                                           : "Existing objects are not changed")
                   << (operation.dry_run ? " This is a dry run: objects are only counted.\n" : "\n") << std::flush;
   }
-  Status done = RunJob(settings, arguments);
+  return RunJob(settings, arguments);
+}
+
+Status Restore(const Settings& settings, const BackupArguments& arguments) {
+  const admin::BackupOperation& operation = arguments.operation;
+  const bool reads_log = !arguments.at.empty() || !operation.pin.empty();
+  if (reads_log || operation.without_tables) {
+    // An earlier release refuses the job, too, but cannot say why.
+    const auto log = admin::Client(settings.admin).GetBackupLog(/*last_seen=*/true);
+    if (!log && log.error().code == Errc::kUnsupported) return Fail(log.error());
+  }
+  Status done = reads_log ? RestoreFromLog(settings, arguments) : RestoreBackup(settings, arguments);
   const auto topology = admin::Client(settings.admin).GetTopology();
   if (!done || !topology || topology->members.size() >= 3) return done;
   *settings.err << (operation.dry_run ? "Below three members, a restore creates consistent types with one copy.\n"
@@ -221,6 +311,47 @@ CLI::App* AddJob(CLI::App& backup, const char* name, const char* help, const cha
   return command;
 }
 
+void AddRestore(CLI::App& backup, const Settings* settings, Chosen* chosen) {
+  const auto restored = std::make_shared<BackupArguments>();
+  admin::BackupOperation& wanted = restored->operation;
+  CLI::App* restore =
+      AddJob(backup, "restore", "Write the objects of a backup, or the tables of a point in time, to the cluster",
+             "restore", restored);
+  CLI::Option* id = RefuseEmpty(restore->add_option("BACKUP", wanted.backup, "Id of the backup; default: the latest"));
+  restore->add_flag("--replace", wanted.replace, "Replace existing objects; default: keep them");
+  restore->add_flag("--dry-run", wanted.dry_run, "Only count what would be restored");
+  CLI::Option* type = restore->add_option("--type", wanted.bucket_type, "Only objects of this bucket type");
+  CLI::Option* bucket =
+      restore
+          ->add_option("--bucket", wanted.bucket,
+                       "Only objects of this bucket, or of this Redis database with --type redis or redis-consistent")
+          ->needs(type);
+  CLI::Option* key = restore->add_option("--key", wanted.key, "Only this object")->needs(bucket);
+  CLI::Option* table = restore->add_option("--table", wanted.bucket, "Only this table of the DynamoDB API")
+                           ->excludes(type)
+                           ->each([restored](const std::string&) { restored->operation.bucket_type = kTablesType; });
+  CLI::Option* as =
+      restore->add_option("--as", wanted.as, "Name of the restored table; default: its name in the backup")
+          ->needs(table);
+  CLI::Option* at = restore
+                        ->add_option("--at", restored->at,
+                                     "Restore tables from the log, as they were at this time: 2027-01-04T14:02:59Z, "
+                                     "seconds since 1970, or latest")
+                        ->check([](const std::string& text) {
+                          const auto time = admin::ParseMoment(text);
+                          return time || text == "latest" ? "" : time.error().message;
+                        });
+  CLI::Option* pin =
+      restore->add_option("--pin", wanted.pin, "Restore tables from the log, as they were at this pin of backup list")
+          ->excludes(at);
+  CLI::Option* without_tables =
+      restore->add_flag("--without-tables", wanted.without_tables, "Leave out the tables, to restore them from the log")
+          ->excludes(table);
+  for (CLI::Option* from_log : {at, pin}) from_log->excludes(id, type, without_tables);
+  for (CLI::Option* selection : {type, bucket, key, table, as, pin}) RefuseEmpty(selection);
+  restore->callback([=] { *chosen = [=] { return Restore(*settings, *restored); }; });
+}
+
 }  // namespace
 
 void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) {
@@ -240,7 +371,8 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   run(create, created);
 
   const auto url = std::make_shared<std::string>();
-  CLI::App* list = backup->add_subcommand("list", "List the backups, oldest first");
+  CLI::App* list =
+      backup->add_subcommand("list", "List the backups, oldest first, and the window and the pins of the log");
   list->add_option("URL", *url, "file:///FOLDER or s3://BUCKET/PREFIX")->required();
   list->callback([=] { *chosen = [=] { return List(*settings, *url); }; });
 
@@ -251,27 +383,8 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   RefuseEmpty(verify->add_option("BACKUP", verified->operation.backup, "Id of the backup; default: the latest"));
   run(verify, verified);
 
-  const auto restored = std::make_shared<BackupArguments>();
-  admin::BackupOperation& wanted = restored->operation;
-  CLI::App* restore = AddJob(*backup, "restore", "Write the objects of a backup to the cluster", "restore", restored);
-  RefuseEmpty(restore->add_option("BACKUP", wanted.backup, "Id of the backup; default: the latest"));
-  restore->add_flag("--replace", wanted.replace, "Replace existing objects; default: keep them");
-  restore->add_flag("--dry-run", wanted.dry_run, "Only count what would be restored");
-  CLI::Option* type = restore->add_option("--type", wanted.bucket_type, "Only objects of this bucket type");
-  CLI::Option* bucket =
-      restore
-          ->add_option("--bucket", wanted.bucket,
-                       "Only objects of this bucket, or of this Redis database with --type redis or redis-consistent")
-          ->needs(type);
-  CLI::Option* key = restore->add_option("--key", wanted.key, "Only this object")->needs(bucket);
-  CLI::Option* table = restore->add_option("--table", wanted.bucket, "Only this table of the DynamoDB API")
-                           ->excludes(type)
-                           ->each([restored](const std::string&) { restored->operation.bucket_type = kTablesType; });
-  CLI::Option* as =
-      restore->add_option("--as", wanted.as, "Name of the restored table; default: its name in the backup")
-          ->needs(table);
-  for (CLI::Option* selection : {type, bucket, key, table, as}) RefuseEmpty(selection);
-  restore->callback([=] { *chosen = [=] { return Restore(*settings, *restored); }; });
+  AddRestore(*backup, settings, chosen);
+  AddBackupLogCommand(*backup, settings, chosen);
 
   const auto deleted = std::make_shared<BackupArguments>();
   CLI::App* remove = AddJob(*backup, "delete", "Delete a backup, or all old ones", "delete-backup", deleted);

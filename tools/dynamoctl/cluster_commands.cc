@@ -16,6 +16,7 @@
 #include "common/base/net.h"
 #include "common/base/text.h"
 #include "node/core/version/ordered_bucket.h"
+#include "tools/dynamoctl/backup_log_command.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/object_client.h"
 #include "tools/dynamoctl/output_text.h"
@@ -90,6 +91,7 @@ Status ShowStatus(const Settings& settings) {
   const auto disk = client.GetDisk();
   const auto topology = client.GetTopology();
   const admin::Sites sites = client.GetSites().value_or(admin::Sites());
+  const admin::BackupLog log = client.GetBackupLog(/*last_seen=*/true).value_or(admin::BackupLog());
   const auto without_majority = topology ? AskForMajorities(client, *topology, members->members) : std::nullopt;
   if (settings.json()) {
     json::object out{{"identity", ToJson(*identity)}, {"members", ToJson(*members)}, {"hints", ToJson(*hints)}};
@@ -97,6 +99,7 @@ Status ShowStatus(const Settings& settings) {
     if (disk) out["disk"] = ToJson(*disk);
     if (topology) out["topology"] = ToJson(*topology);
     if (!sites.name.empty()) out["sites"] = ToJson(sites);
+    if (!log.url.empty()) out["backupLog"] = ToJson(log);
     if (without_majority)
       out["partitionsWithoutMajority"] = json::array(without_majority->begin(), without_majority->end());
     return PrintJson(settings, out);
@@ -116,6 +119,7 @@ Status ShowStatus(const Settings& settings) {
   if (topology) out << DescribeLosses(*topology) << (topology->members.size() < 3 ? "" : WarningsOfOneCopy(*topology));
   if (without_majority) out << DescribeWithoutMajority(*without_majority);
   if (!sites.name.empty()) out << DescribeSites(sites);
+  if (!log.url.empty()) out << DescribeLog(log);
   if (disk) out << DescribeDisk(*disk);
   out << fmt::format("Hints    {} stored on this node for other nodes\n\n", hints->total);
   PrintTable(out, kMemberHeads, MemberRows(members->members));

@@ -148,7 +148,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
     return code == 0 ? 0 : 2;
   }
   settings.http.with.ca_file = settings.admin.with.ca_file;
-  Status done = &in == &std::cin ? ConfirmIfTyped(app) : Status();
+  Status done = &in == &std::cin ? ConfirmIfTyped(app, settings) : Status();
   if (done) done = chosen();
   if (done) done = Flush(out, "standard output");
   if (done) return exit_code;

@@ -8,6 +8,7 @@
 #include <iostream>
 
 #include "common/base/text.h"
+#include "tools/dynamoctl/backup_log_command.h"
 #include "tools/dynamoctl/output_text.h"
 
 namespace dynamo::ctl {
@@ -18,7 +19,7 @@ std::string TextOfOption(const CLI::App& command, const char* option) {
   return given.empty() ? "" : LineText(given.back());
 }
 
-std::string AskToRemoveSite(const CLI::App& command) {
+std::string AskToRemoveSite(const CLI::App& command, const Settings& /*settings*/) {
   const std::string site = TextOfOption(command, "site"), type = TextOfOption(command, "--type");
   if (type.empty()) return fmt::format("Remove site {} from ALL bucket types? A removed site can never return.", site);
   return fmt::format("Remove site {} from bucket type {}? Once they have exchanged data, that is for good.", site,
@@ -27,17 +28,21 @@ std::string AskToRemoveSite(const CLI::App& command) {
 
 struct Irreversible {
   const char *group, *name;
-  std::string (*question)(const CLI::App&);
+  std::string (*question)(const CLI::App&, const Settings&);  // Empty: these arguments need no answer.
 };
 constexpr Irreversible kIrreversible[] = {
     {"site", "remove", AskToRemoveSite},
     {"type", "delete",
-     [](const CLI::App& command) {
+     [](const CLI::App& command, const Settings&) {
        return fmt::format("Delete bucket type {} and the properties of its buckets?", TextOfOption(command, "name"));
      }},
-    {"backup", "delete", [](const CLI::App&) { return std::string("Deleted backups cannot be restored. Delete?"); }},
+    {"backup", "delete",
+     [](const CLI::App&, const Settings&) { return std::string("Deleted backups cannot be restored. Delete?"); }},
+    {"backup", "log", AskToChangeLog},
     {"cluster", "replace",
-     [](const CLI::App&) { return std::string("A replaced member can never return with its data. Replace it?"); }},
+     [](const CLI::App&, const Settings&) {
+       return std::string("A replaced member can never return with its data. Replace it?");
+     }},
 };
 
 }  // namespace
@@ -50,11 +55,13 @@ void AddConfirmations(CLI::App& app) {
         ->description("Do not ask at a terminal");
 }
 
-Status Confirm(const CLI::App& app, std::istream& in, std::ostream& terminal) {
+Status Confirm(const CLI::App& app, const Settings& settings, std::istream& in, std::ostream& terminal) {
   for (const Irreversible& each : kIrreversible) {
     const CLI::App& command = *app.get_subcommand(each.group)->get_subcommand(each.name);
     if (!command.parsed() || command.count("--yes") > 0) continue;
-    terminal << each.question(command) << " [y/N] " << std::flush;
+    const std::string question = each.question(command, settings);
+    if (question.empty()) continue;
+    terminal << question << " [y/N] " << std::flush;
     std::string line;
     std::getline(in, line);
     if (const std::string_view answer = Trimmed(line); !SameWord(answer, "y") && !SameWord(answer, "yes"))
@@ -63,11 +70,11 @@ Status Confirm(const CLI::App& app, std::istream& in, std::ostream& terminal) {
   return {};
 }
 
-Status ConfirmIfTyped(const CLI::App& app) {
+Status ConfirmIfTyped(const CLI::App& app, const Settings& settings) {
   // A shell makes a typed command the leader of the terminal's process group. A script's commands share the script's.
   if (::tcgetpgrp(STDIN_FILENO) != ::getpid()) return {};
   std::ofstream terminal("/dev/tty");
-  return Confirm(app, std::cin, terminal ? terminal : std::cerr);
+  return Confirm(app, settings, std::cin, terminal ? terminal : std::cerr);
 }
 
 }  // namespace dynamo::ctl

@@ -4,6 +4,7 @@
 #include <iosfwd>
 
 #include "common/base/result.h"
+#include "tools/dynamoctl/settings.h"
 
 namespace CLI {
 class App;
@@ -14,8 +15,8 @@ namespace dynamo::ctl {
 // Gives each of these commands the flag --yes. Follows the definition of all commands.
 void AddConfirmations(CLI::App& app);
 // After the parsing. kConflict: the command asks, and the answer is not yes.
-Status Confirm(const CLI::App& app, std::istream& in, std::ostream& terminal);
+Status Confirm(const CLI::App& app, const Settings& settings, std::istream& in, std::ostream& terminal);
 // Confirm at the terminal, if a person has typed the command there.
-Status ConfirmIfTyped(const CLI::App& app);
+Status ConfirmIfTyped(const CLI::App& app, const Settings& settings);
 
 }  // namespace dynamo::ctl

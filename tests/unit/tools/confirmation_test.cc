@@ -5,15 +5,16 @@
 #include <CLI/CLI.hpp>
 #include <sstream>
 
+#include "tests/unit/tools/scripted_node.h"
 #include "tools/dynamoctl/commands.h"
 
 namespace dynamo::ctl {
 namespace {
 
 // What the terminal shows, and whether the command would run.
-std::pair<std::string, bool> AtTerminal(const std::string& command, const std::string& typed) {
+std::pair<std::string, bool> AtTerminal(const std::string& command, const std::string& typed,
+                                        const Settings& settings = {}) {
   CLI::App app;
-  const Settings settings;
   Chosen chosen;
   for (const auto add : {AddClusterCommands, AddBackupCommands, AddTypeCommands, AddSiteCommands})
     add(app, &settings, &chosen);
@@ -21,7 +22,7 @@ std::pair<std::string, bool> AtTerminal(const std::string& command, const std::s
   app.parse(command);
   std::istringstream in(typed);
   std::ostringstream terminal;
-  const bool runs = Confirm(app, in, terminal).has_value();
+  const bool runs = Confirm(app, settings, in, terminal).has_value();
   return {terminal.str(), runs};
 }
 
@@ -34,6 +35,35 @@ TEST(Confirmation, ARemovalOfASiteNamesItsExtentAndNeedsAYes) {
   EXPECT_THAT(AtTerminal("type delete carts", "no\n"), Pair(HasSubstr("carts"), false));
   EXPECT_THAT(AtTerminal("site remove eu --yes", ""), Pair("", true));
   EXPECT_THAT(AtTerminal("site status", ""), Pair("", true));
+}
+
+TEST(Confirmation, TheLogAsksOnlyIfTimesCanBeLost) {
+  using ::testing::HasSubstr, ::testing::Pair;
+  ScriptedNode node;
+  std::string running = R"({"url":"s3://b","days":90})";
+  node.server.Get("/backup-log", [&running](const httplib::Request&, httplib::Response& response) {
+    response.set_content(running, "application/json");
+  });
+  node.server.Get("/backups", [](const httplib::Request& request, httplib::Response& response) {
+    const bool is_old = request.get_param_value("url") == "s3://old";
+    response.set_content(is_old ? R"({"log":[{"earliestMs":1,"latestMs":2}]})" : "{}", "application/json");
+  });
+  Settings settings;
+  settings.admin.url = node.endpoint();
+  const auto refused = [&settings](const std::string& rest) {
+    return AtTerminal("backup log" + rest, "n\n", settings);
+  };
+  for (const char* harmless : {"", " s3://b", " s3://b --days 90", " s3://b --days 91", " --stop --yes"})
+    EXPECT_THAT(refused(harmless), Pair("", true)) << harmless;
+  EXPECT_THAT(refused(" --stop"), Pair(HasSubstr("Stop the log?"), false));
+  EXPECT_THAT(refused(" s3://b --days 89"), Pair(HasSubstr("older than 89 days"), false));
+  EXPECT_THAT(refused(" s3://new"), Pair(HasSubstr("The log in s3://b stops"), false));
+  running = "{}";
+  EXPECT_THAT(refused(" s3://new --days 1"), Pair("", true));
+  EXPECT_THAT(refused(" s3://new --take-over"), Pair(HasSubstr("Another cluster"), false));
+  EXPECT_THAT(refused(" s3://old"), Pair(HasSubstr("older than 35 days"), false));
+  running = "damaged";
+  EXPECT_THAT(refused(" s3://b --days 1"), Pair(HasSubstr("not known"), false));
 }
 
 }  // namespace
