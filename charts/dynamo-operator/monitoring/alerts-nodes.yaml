@@ -136,6 +136,32 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Writes at {{ $labels.namespace }}/{{ $labels.pod }} take more than 30 s to reach their global indexes'
+      - alert: DynamoTableLogLate
+        # A node that is cut off has an old state, and a node that knows of no log reports 0.
+        expr: min by (namespace, cluster) (dynamo_table_log_lag_seconds > 0) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The log of tables of {{ $labels.namespace }}/{{ $labels.cluster }} is more than five minutes behind'
+      - alert: DynamoTableLogHole
+        # A hole stays in the window for weeks, so the alert ends after an hour unless the log still has no new base.
+        expr: |
+          max by (namespace, cluster) (dynamo_table_log_holes) > 0 and min by (namespace, cluster) (dynamo_table_log_current) == 0
+            or max by (namespace, cluster) (dynamo_table_log_holes) > max by (namespace, cluster) (max_over_time(dynamo_table_log_holes[1h] offset 1h))
+        labels: {severity: critical}
+        annotations:
+          summary: 'The log of tables of {{ $labels.namespace }}/{{ $labels.cluster }} has a hole, whose times cannot be restored'
+      - alert: DynamoTableLogBacklog
+        expr: max by (namespace, cluster, pod) (dynamo_table_log_backlog_bytes / (dynamo_table_log_backlog_limit_bytes > 0)) >= 0.5
+        labels: {severity: critical}
+        annotations:
+          summary: 'The changes that wait for the log of tables at {{ $labels.namespace }}/{{ $labels.pod }} take {{ $value | humanizePercentage }} of their limit'
+      - alert: DynamoTableLogAhead
+        expr: max by (namespace, cluster) (dynamo_table_log_ahead_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The stamps of the log of tables of {{ $labels.namespace }}/{{ $labels.cluster }} are {{ $value | humanizeDuration }} ahead of the time'
       - alert: DynamoOtherClusterCalls
         expr: sum by (namespace, cluster, pod) (increase(dynamo_peer_requests_other_cluster_total[15m])) > 0
         labels: {severity: warning}

@@ -302,3 +302,62 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: shop, cluster: demo, site: us, severity: warning}
             exp_annotations: {summary: "Site us may lack writes that shop/demo acknowledged over five minutes ago"}
+
+  - name: the destination of the log of tables is down, and in another cluster only a node is cut off
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_table_log_lag_seconds{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '10+60x30'}
+      - {series: 'dynamo_table_log_lag_seconds{namespace="shop",cluster="demo",pod="demo-a-1"}', values: '0x30'}
+      - {series: 'dynamo_table_log_lag_seconds{namespace="shop",cluster="other",pod="other-a-0"}', values: '10+60x30'}
+      - {series: 'dynamo_table_log_lag_seconds{namespace="shop",cluster="other",pod="other-a-1"}', values: '10x30'}
+      - {series: 'dynamo_table_log_backlog_bytes{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '0+50x30'}
+      - {series: 'dynamo_table_log_backlog_limit_bytes{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '1000x30'}
+      - {series: 'dynamo_table_log_backlog_bytes{namespace="shop",cluster="demo",pod="demo-a-1"}', values: '5x30'}
+      - {series: 'dynamo_table_log_backlog_limit_bytes{namespace="shop",cluster="demo",pod="demo-a-1"}', values: '0x30'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: DynamoTableLogLate, exp_alerts: []}
+      - eval_time: 7m
+        alertname: DynamoTableLogLate
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, severity: warning}
+            exp_annotations: {summary: "The log of tables of shop/demo is more than five minutes behind"}
+      - {eval_time: 9m, alertname: DynamoTableLogBacklog, exp_alerts: []}
+      - eval_time: 10m
+        alertname: DynamoTableLogBacklog
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, pod: demo-a-0, severity: critical}
+            exp_annotations: {summary: "The changes that wait for the log of tables at shop/demo-a-0 take 50% of their limit"}
+
+  - name: the log of tables makes its first base, and later has a short hole and a long one
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_table_log_holes{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '0x59 1x179 2x240'}
+      - {series: 'dynamo_table_log_current{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '0x9 1x229 0x179 1x60'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: DynamoTableLogHole, exp_alerts: []}
+      - {eval_time: 55m, alertname: DynamoTableLogHole, exp_alerts: []}
+      - eval_time: 65m
+        alertname: DynamoTableLogHole
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, severity: critical}
+            exp_annotations: {summary: "The log of tables of shop/demo has a hole, whose times cannot be restored"}
+      - {eval_time: 130m, alertname: DynamoTableLogHole, exp_alerts: []}
+      - eval_time: 400m
+        alertname: DynamoTableLogHole
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, severity: critical}
+            exp_annotations: {summary: "The log of tables of shop/demo has a hole, whose times cannot be restored"}
+      - {eval_time: 430m, alertname: DynamoTableLogHole, exp_alerts: []}
+
+  - name: most clocks were an hour ahead
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_table_log_ahead_seconds{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '0x9 3600-60x60'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: DynamoTableLogAhead, exp_alerts: []}
+      - eval_time: 20m
+        alertname: DynamoTableLogAhead
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, severity: warning}
+            exp_annotations: {summary: "The stamps of the log of tables of shop/demo are 50m 0s ahead of the time"}
+      - {eval_time: 70m, alertname: DynamoTableLogAhead, exp_alerts: []}
