@@ -16,7 +16,7 @@
 #include "common/base/net.h"
 #include "common/base/text.h"
 #include "node/core/version/ordered_bucket.h"
-#include "tools/dynamoctl/backup_log_command.h"
+#include "tools/dynamoctl/backups/backup_log_command.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/object_client.h"
 #include "tools/dynamoctl/output_text.h"

@@ -8,7 +8,7 @@
 #include <iostream>
 
 #include "common/base/text.h"
-#include "tools/dynamoctl/backup_log_command.h"
+#include "tools/dynamoctl/backups/backup_log_command.h"
 #include "tools/dynamoctl/output_text.h"
 
 namespace dynamo::ctl {

@@ -1,4 +1,4 @@
-#include "tools/dynamoctl/backup_log_command.h"
+#include "tools/dynamoctl/backups/backup_log_command.h"
 
 #include <fmt/format.h>
 

@@ -20,7 +20,7 @@
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/version/ordered_bucket.h"
-#include "tools/dynamoctl/backup_log_command.h"
+#include "tools/dynamoctl/backups/backup_log_command.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/output_text.h"
 
