@@ -144,7 +144,7 @@ struct Observed {
   // State and message of the DynamoRestore that a new cluster begins with. Empty: there is none, or it is new.
   std::string restore_state, restore_message;
   // What that DynamoRestore restores, or will restore when it is created. An empty url: none is pending.
-  std::string restore_url, restore_backup;
+  std::string restore_url, restore_backup, restore_time;
   std::string restore_ended_at;  // RFC 3339.
   bool closed = false;           // Clients are kept away until that restore has ended.
   bool still_closed = false;     // It has ended, and the Service has not been applied since.

@@ -603,14 +603,14 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
       {"endpoint", {{"host", spec.Endpoint()}, {"port", kHttpPort}}},
       {"binding", {{"name", spec.BindingName()}}},
       {"conditions", conditions.ToJson()}};
+  FirstRestore restore{status.restore.state, observed.restore_url, observed.restore_backup, observed.restore_time};
   if (status.restore.IsPending() && EndsFirstRestore(spec, observed.restore_state)) {
-    out["restore"] = Object{{"state", observed.restore_state},
-                            {"url", observed.restore_url},
-                            {"backup", observed.restore_backup},
-                            {"endedAt", observed.restore_ended_at.empty() ? now : observed.restore_ended_at}};
+    restore.state = observed.restore_state;
+    out["restore"] = ToJson(restore);
+    out["restore"].get_object()["endedAt"] = observed.restore_ended_at.empty() ? now : observed.restore_ended_at;
   } else if (status.restore.IsPending() && !observed.restore_url.empty()) {
     // spec.restoreFrom may have been corrected. The marks of the volumes follow the status.
-    out["restore"] = Object{{"url", observed.restore_url}, {"backup", observed.restore_backup}};
+    out["restore"] = ToJson(restore);
   }
   if (const auto last = kube::ParseTime(status.anti_entropy_completed); last && !spec.refused) {
     Object& compared = out["antiEntropy"].emplace_object();

@@ -166,7 +166,7 @@ Result<ClusterStatus> ParseStatus(const kube::Object& object) {
   ReadHibernation(object, &status);
   status.seeded = kube::BoolAt(object, "status.sites.seeded");
   status.restore = {StringAt(object, "status.restore.state"), StringAt(object, "status.restore.url"),
-                    StringAt(object, "status.restore.backup")};
+                    StringAt(object, "status.restore.backup"), StringAt(object, "status.restore.time")};
   if (const std::string mode = StringAt(object, "status.tls.peers"); !mode.empty()) status.tls_peer_mode = mode;
   const kube::json::value* recorded = kube::Find(object, "status.operation");
   if (recorded == nullptr || !recorded->is_object() || recorded->get_object().empty()) return status;
@@ -189,6 +189,12 @@ kube::Object ToJson(const Operation& operation) {
   out["step"] = NameOf(operation.step);
   out["cancellable"] = operation.step == Step::kAddPod || operation.step == Step::kLeave;
   if (operation.progressed_at.empty()) out.erase("progressedAt");
+  return out;
+}
+
+kube::Object ToJson(const FirstRestore& restore) {
+  kube::Object out{{"state", restore.state}, {"url", restore.url}, {"backup", restore.backup}, {"time", nullptr}};
+  if (!restore.time.empty()) out["time"] = restore.time;
   return out;
 }
 

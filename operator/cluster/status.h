@@ -142,6 +142,7 @@ struct Hibernation {
 // The backup that a new cluster begins with, as the spec named it then.
 struct FirstRestore {
   std::string state, url, backup;  // "Pending", or as the DynamoRestore has ended.
+  std::string time = {};
 
   bool IsPending() const { return state == "Pending"; }
 };
@@ -174,5 +175,7 @@ struct ClusterStatus {
 Result<ClusterStatus> ParseStatus(const kube::Object& object);
 kube::Object ToJson(const Operation& operation);
 kube::Object ToJson(const Hibernation& hibernation);
+// As a merge patch.
+kube::Object ToJson(const FirstRestore& restore);
 
 }  // namespace dynamo::op

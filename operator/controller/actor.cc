@@ -10,11 +10,11 @@
 #include "operator/cluster/objects/refused_field.h"
 #include "operator/cluster/spec/job.h"
 #include "operator/cluster/spec/quantity.h"
+#include "operator/controller/backup/restore_log.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/kube_nodes.h"
 #include "operator/controller/leftovers.h"
 #include "operator/controller/node_access.h"
-#include "operator/controller/restore_log.h"
 
 namespace dynamo::op {
 namespace {
@@ -107,12 +107,11 @@ struct Actor::Pass {
     // Only a new cluster is filled, and only once, whatever the spec says later.
     FirstRestore restore;
     if (action.adopted.empty() && !spec.restore_url.empty())
-      restore = {"Pending", spec.restore_url, spec.restore_backup};
+      restore = {"Pending", spec.restore_url, spec.restore_backup, spec.restore_time};
     for (const NodeView& node : observed.nodes) {
       if (!action.adopted.empty() && !node.volume_unfilled.empty()) restore = ParseUnfilledMark(node.volume_unfilled);
     }
-    if (restore.IsPending())
-      fields["restore"] = Object{{"state", restore.state}, {"url", restore.url}, {"backup", restore.backup}};
+    if (restore.IsPending()) fields["restore"] = ToJson(restore);
     return WriteStatus(std::move(fields));
   }
 
@@ -173,7 +172,8 @@ struct Actor::Pass {
     const auto cluster = actor.client_->Get(DynamoClusters(), spec.namespace_, spec.name);
     if (!cluster) return Fails(cluster.error());
     const bool follows_spec = spec.restore_url.empty() || (spec.restore_url == observed.restore_url &&
-                                                           spec.restore_backup == observed.restore_backup);
+                                                           spec.restore_backup == observed.restore_backup &&
+                                                           spec.restore_time == observed.restore_time);
     if (follows_spec && kube::IntAt(*cluster, "metadata.generation") == spec.generation) return {};
     return tl::unexpected(Trouble{"Overtaken", "spec.restoreFrom may have changed"});
   }

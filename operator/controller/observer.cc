@@ -16,12 +16,12 @@
 #include "operator/cluster/plan/planner.h"
 #include "operator/cluster/spec/job.h"
 #include "operator/cluster/spec/quantity.h"
+#include "operator/controller/backup/restore_log.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/kube_nodes.h"
 #include "operator/controller/leftovers.h"
 #include "operator/controller/missing_secret.h"
 #include "operator/controller/node_access.h"
-#include "operator/controller/restore_log.h"
 #include "operator/controller/volumes.h"
 
 namespace dynamo::op {
@@ -401,18 +401,20 @@ Answer<void> ReadFirstRestore(const kube::LiveReader& reader, const ClusterSpec&
     observed->restore_state = job.state;
     observed->restore_ended_at = job.ended_at;
     std::tie(observed->restore_url, observed->restore_backup) = std::pair(job.asks.url, job.asks.backup);
+    observed->restore_time = job.time;
     return {};
   }
   // The spec of a DynamoRestore cannot change. The next one takes a corrected spec.restoreFrom.
-  RestoreLog::Source source{spec.restore_url, spec.restore_backup};
+  RestoreLog::Source source{spec.restore_url, spec.restore_backup, spec.restore_time};
   if (source.url.empty()) {
     // Any other than the backup that has been begun would fail, and the failure would count as accepted.
     const auto begun = ReadFirstSource(reader, spec.namespace_, spec.name, status.cluster_id);
     if (!begun) return tl::unexpected(begun.error());
-    source = begun->value_or(RestoreLog::Source{status.restore.url, status.restore.backup});
+    source = begun->value_or(RestoreLog::Source{status.restore.url, status.restore.backup, status.restore.time});
   }
   observed->restore_url = std::move(source.url);
   observed->restore_backup = std::move(source.backup);
+  observed->restore_time = std::move(source.time);
   // What belongs to something else stays, and is reported when the objects are applied.
   observed->restore_name_in_use = BelongsTo(restore, spec);
   if (observed->restore_name_in_use && !job.being_deleted) observed->stale_restore_uid = job.id;
@@ -466,7 +468,7 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   input.ring_formed = status.ring_epoch > 0;
   input.replicas = std::move(replicas);
   if (!observed.restore_name_in_use)
-    input.restore = {status.restore.state, observed.restore_url, observed.restore_backup};
+    input.restore = {status.restore.state, observed.restore_url, observed.restore_backup, observed.restore_time};
   input.closed = observed.closed;
   input.backup_authority = observed.backup_authority;
   input.pod_monitors = observed.pod_monitors;

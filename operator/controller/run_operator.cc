@@ -15,10 +15,11 @@
 #include "common/base/small_file.h"
 #include "common/kube/conditions.h"
 #include "operator/cluster/spec/user_spec.h"
+#include "operator/controller/backup/job_reconciler.h"
+#include "operator/controller/backup/log_reconciler.h"
+#include "operator/controller/backup/schedule_reconciler.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/cluster_reconciler.h"
-#include "operator/controller/job_reconciler.h"
-#include "operator/controller/schedule_reconciler.h"
 #include "operator/controller/status_server.h"
 #include "operator/controller/user_reconciler.h"
 
@@ -167,6 +168,11 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
   kube::WorkQueue queue(&clock, &metrics,
                         {"dynamocluster", std::chrono::milliseconds(5), kBackoffMax, workers_for_a_namespace});
   kube::Controller controller(&reconciler, &queue, log, &metrics, {"dynamocluster", options.workers});
+  LogReconciler log_reconciler(client->get(), &events, log, cluster.nodes);
+  kube::WorkQueue log_queue(&clock, &metrics,
+                            {"backuplog", std::chrono::milliseconds(5), kBackoffMax,
+                             options.watch_namespace.empty() ? kWorkersForANamespace : 0});
+  kube::Controller log_controller(&log_reconciler, &log_queue, log, &metrics, {"backuplog", kWorkersOfAKind});
 
   const Jobs restores(DynamoRestores(), options.watch_namespace, client->get(), log, &metrics, &clock,
                       std::make_unique<JobReconciler>(client->get(), &events, log, &DynamoRestores(), cluster.nodes));
@@ -217,6 +223,7 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
     } else if (ready(before) == ready(after)) {
       return;
     }
+    log_queue.Add(key);
     users.Wake(key);
     types.WakeAllOf(key);
     schedules.WakeAllOf(key);
@@ -237,7 +244,7 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
   const std::string identity = options.identity.empty() ? RandomUuid() : options.identity;
   kube::LeaderElector elector(lease_client->get(), log, &metrics, {own_namespace, kLeaseName, identity});
   std::vector<kube::Informer*> informers = {&clusters, &sets, &node_pods, &volumes, &services, &policies, &budgets};
-  std::vector<kube::Controller*> controllers = {&controller};
+  std::vector<kube::Controller*> controllers = {&controller, &log_controller};
   for (const Jobs* jobs : {&backups, &restores, &schedules, &types, &users}) {
     informers.push_back(jobs->informer());
     controllers.push_back(jobs->controller());

@@ -33,9 +33,14 @@ spec: {{accessModes: [ReadWriteMany], storageClassName: shared, resources: {{req
 """
 
 
+def resource_of_page(name: str) -> str:
+    (found,) = (text for text in RESOURCE.findall(PAGE.read_text()) if f"metadata: {{name: {name}," in text)
+    return found
+
+
 def run_schedule(kube: Kubernetes) -> None:
     """Applies the resources of the page. The schedule is due each minute instead of each night."""
-    schedule, table, restore, copy = RESOURCE.findall(PAGE.read_text())
+    schedule, table, restore, copy = map(resource_of_page, ("demo-nightly", "orders", "carts", "copy"))
     kube.kubectl("apply", "--dry-run=server", "--filename", "-", stdin=table)  # This cluster has no tables.
     kube.apply(schedule.replace("0 2 * * *", "* * * * *"))
     wait_for("a complete backup", 150, lambda: kube.kubectl("get", "dynbs/demo-nightly", "--output=jsonpath={.status.lastComplete}"))

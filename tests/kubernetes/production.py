@@ -70,11 +70,14 @@ def upgrade(reader: Reader) -> None:
         raise Failed(f"the nodes run {images}")
 
 
-def restore(reader: Reader, orders_before_the_backup: int) -> None:
+def restore(reader: Reader, application: Application) -> None:
+    before = application.orders()
+    application.await_more_orders()  # That takes two seconds, and the drill rounds its time down to a second.
+    application.await_more_orders()
     said = reader.follow("kubectl create --filename")
-    counted = re.search(r"(\d+) of them before the first gap", said)
-    if not counted or int(counted[1]) < orders_before_the_backup:
-        raise Failed(f"{orders_before_the_backup} orders were written before the backup: {said}")
+    counted = re.search(r"has (\d+) orders, and 0 are missing", said)
+    if not counted or int(counted[1]) < before:
+        raise Failed(f"{before} orders were written before the time of the restore: {said}")
 
 
 def examine_minimal_sample(reader: Reader) -> str:
@@ -91,12 +94,12 @@ def sample_and_drills(kube: Kubernetes) -> str:
     with documents.reader_of(kube, [page]) as reader, serve_s3(backups.CONTROL_PLANE, (HERE / "cluster", "shell")) as s3:
         install(reader, s3)
         application = Application(reader)
-        before_the_backup = application.await_more_orders()
+        application.await_more_orders()
         if not (said := reader.follow("kubectl dynamo backup")).endswith("\nNo findings.\n"):
             raise Failed(said)
         drills = {"pod": lambda: reader.follow("kubectl delete pod store"), "volume": lambda: reader.follow("kubectl delete pvc"),
                   "zone": lambda: lose_a_zone(reader, application), "upgrade": lambda: upgrade(reader),
-                  "restore": lambda: restore(reader, before_the_backup)}
+                  "restore": lambda: restore(reader, application)}
         times = []
         for name, drill in drills.items():
             began = time.monotonic()

@@ -37,12 +37,19 @@ def refusals(kube: Kubernetes) -> str:
              ("spec.passwordSecret.name", resource("DynamoUser", "x", passwordSecret={"name": ".."}))]
     wrong += [("the policy consistent needs", resource("DynamoBucketType", "x", typeName="t", policy="consistent", **more))
               for more in ({"replicas": 4}, {"durability": "interval"}, {"datatype": "set"})]
+    wrong += [("spec.time", resource("DynamoRestore", "x", url=URL, time=time)) for time in ("2027-01-04T14:02:59", "Latest", "")]
+    wrong += [("a time excludes a type", resource("DynamoRestore", "x", url=URL, time="latest", type="default")),
+              ("spec.backup.log.days", clusters.cluster("x", backup={"log": {"url": URL, "days": 0}}))]
     get = ["riak_kv.get"]
     wrong += [("a field is unknown or has no value", text) for text in (
         resource("DynamoBackup", "x", url=URL, Full=True),
         resource("DynamoBackupSchedule", "x", url=URL, schedule="@daily", Keep=30),
         resource("DynamoRestore", "x", url=URL, type="default", buckets="carts"),
         resource("DynamoRestore", "x", url=URL, type=None),
+        resource("DynamoRestore", "x", url=URL, time=None),
+        clusters.cluster("x", backup={"log": {"url": URL, "day": 90}}),
+        clusters.cluster("x", restoreFrom={"url": URL, "at": "latest"}),
+        clusters.cluster("x", restoreFrom={"url": URL, "time": None}),
         json.dumps({**json.loads(resource("DynamoRestore", "x", url=URL)), "type": "default"}),
         resource("DynamoBucketType", "x", typeName="t", dataType="set"),
         resource("DynamoUser", "x", grants=[{"permissions": get}], type="siblings"),

@@ -25,6 +25,7 @@ spec:
         - {name: Backup, type: string, jsonPath: .status.backup, description: ID of the backup.}
         - {name: Objects, type: integer, jsonPath: .status.objects, description: Number of objects.}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp, description: Time since creation.}
+        - {name: Time, type: string, jsonPath: .status.time, description: Time of the tables in the backup.}
       schema:
         openAPIV3Schema:
           type: object
@@ -63,6 +64,7 @@ spec:
                 node: {type: string, description: Pod of the node that runs it.}
                 attempts: {type: integer, format: int32, description: Number of nodes that were asked.}
                 backup: {type: string, description: ID of the backup.}
+                time: {type: string, description: "The backup has all tables as they were at this time. Absent if the tables are not of one time."}
                 parts: {type: integer, format: int64, description: Number of parts.}
                 partsDone: {type: integer, format: int64, description: Number of parts that are done.}
                 objects: {type: integer, format: int64, description: Number of objects.}

@@ -211,7 +211,19 @@ spec:
                   properties:
                     credentialsSecret: {type: string, maxLength: 253, description: "Name of a Secret with access-key-id, secret-access-key and, if they expire, session-token for backups in S3, and ca.crt if the authority of its certificate is a private one. Nodes read it again when it changes, and run without it."}
                     volumeClaim: {type: string, maxLength: 253, description: "Name of a PersistentVolumeClaim with access mode ReadWriteMany. All nodes mount it at /backups, for backups in file:///backups."}
-                    allowedUrls: {type: array, maxItems: 32, items: {type: string, minLength: 1, maxLength: 1000}, description: "Prefixes that the url of a DynamoBackup, DynamoBackupSchedule or DynamoRestore of this cluster must have. Without the field every url is allowed."}
+                    allowedUrls: {type: array, maxItems: 32, items: {type: string, minLength: 1, maxLength: 1000}, description: "Prefixes that the url of the log, and of a DynamoBackup, DynamoBackupSchedule or DynamoRestore of this cluster must have. Without the field every url is allowed."}
+                    log:
+                      type: object
+                      description: "The log of all tables, from which they can be restored to any time. Removing the field stops the log, and keeps its files."
+                      # The API server would drop a mistyped field, and the log would keep the default number of days.
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-validations:
+                        - {rule: "size(dyn(self)) == 1 + (has(self.days) ? 1 : 0) + (has(self.takeOver) ? 1 : 0)", message: "a field is unknown or has no value; the fields are url, days and takeOver"}
+                      required: [url]
+                      properties:
+                        url: {type: string, minLength: 1, maxLength: 1000, pattern: "^(file:///|s3://).+$", description: "Folder of backups, as in s3://BUCKET/PREFIX. The log is written to log/ in that folder."}
+                        days: {type: integer, format: int32, minimum: 1, maximum: 3650, default: 35, description: Number of days for which a time stays restorable.}
+                        takeOver: {type: boolean, default: false, description: "If true when the log starts, it continues the log of another cluster in that folder, which can then no longer write there."}
                 sites:
                   type: object
                   description: Replication of bucket types between this cluster and clusters in other regions.
@@ -236,10 +248,15 @@ spec:
                 restoreFrom:
                   type: object
                   description: "The backup that a new cluster begins with. It has an effect only if the cluster is created with it; the DynamoRestore CLUSTER-initial shows its progress. If that ends as Partial or Failed, delete it to try again, or remove this field to go on."
+                  # The API server would drop a time that is mistyped or has no value, and the latest backup would be restored.
+                  x-kubernetes-preserve-unknown-fields: true
+                  x-kubernetes-validations:
+                    - {rule: "size(dyn(self)) == 1 + (has(self.backup) ? 1 : 0) + (has(self.time) ? 1 : 0)", message: "a field is unknown or has no value; the fields are url, backup and time"}
                   required: [url]
                   properties:
                     url: {type: string, minLength: 1, maxLength: 1000, pattern: "^(file:///|s3://).+$", description: "Where the backup is, as in s3://BUCKET/PREFIX."}
-                    backup: {type: string, maxLength: 253, default: "", description: ID of the backup. Defaults to the latest.}
+                    backup: {type: string, maxLength: 253, default: "", description: "ID of the backup. Defaults to the latest, or to the last one before time."}
+                    time: {type: string, nullable: true, maxLength: 40, pattern: "^(latest|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[-+][0-9]{2}:[0-9]{2}))$", description: "Take the tables from the log in url, as they were at this time, such as 2026-01-14T10:18:00Z, or latest."}
                 service:
                   type: object
                   description: The Service that clients connect to.
@@ -512,7 +529,25 @@ spec:
                     state: {type: string, description: "Pending, Complete, Partial or Failed."}
                     url: {type: string, description: Where the backup is.}
                     backup: {type: string, description: ID of the backup. Empty if it was the latest.}
+                    time: {type: string, description: "Time of the tables, as it was asked for."}
                     endedAt: {type: string, format: date-time, description: Time when the restore ended. A DynamoRestore that was created earlier does not run.}
+                log:
+                  type: object
+                  description: The log of tables.
+                  properties:
+                    url: {type: string, description: Where the nodes write the log. Empty if they write none.}
+                    window:
+                      type: array
+                      maxItems: 32
+                      description: "The times that can be restored, oldest first. Between two intervals is a hole. The ends are up to five minutes old."
+                      items:
+                        type: object
+                        description: One interval.
+                        properties:
+                          earliest: {type: string, description: Its first time.}
+                          latest: {type: string, description: Its last time.}
+                    lastHole: {type: string, description: Beginning of the latest hole.}
+                    managedUrls: {type: array, items: {type: string}, description: "The urls from spec.backup.log where the log may be. The operator stops no other log."}
                 sites:
                   type: object
                   description: Replication to the other sites.
@@ -583,7 +618,7 @@ spec:
                     name: {type: string, description: Name of the Secret.}
                 conditions:
                   type: array
-                  description: "Ready, Available, Progressing, Degraded, Stalled, RingConverged, VolumesReady, ClusterIDMatched, Paused, Hibernated, Monitored, CertificatesReady and UpdatePending."
+                  description: "Ready, Available, Progressing, Degraded, Stalled, RingConverged, VolumesReady, ClusterIDMatched, Paused, Hibernated, Monitored, CertificatesReady, LogCurrent and UpdatePending."
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

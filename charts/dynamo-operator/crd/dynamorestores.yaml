@@ -25,10 +25,11 @@ spec:
         - {name: Backup, type: string, jsonPath: .status.backup, description: ID of the backup.}
         - {name: Objects, type: integer, jsonPath: .status.objects, description: Number of objects.}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp, description: Time since creation.}
+        - {name: Time, type: string, jsonPath: .status.time, description: Time of the restored tables.}
       schema:
         openAPIV3Schema:
           type: object
-          description: "DynamoRestore restores a backup into a DynamoCluster, which goes on serving. It runs once, also if it is created again. Deleting it cancels it."
+          description: "DynamoRestore restores a backup, or tables as they were at a time, into a DynamoCluster, which goes on serving. It runs once, also if it is created again. Deleting it cancels it."
           required: [spec]
           # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
           # So each object preserves such a field, and its first rule counts the fields.
@@ -43,12 +44,13 @@ spec:
               type: object
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
-                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.table) ? 1 : 0) + (has(self.newName) ? 1 : 0) + (has(self.replace) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, type, bucket, key, table, newName and replace"}
+                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.time) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.table) ? 1 : 0) + (has(self.newName) ? 1 : 0) + (has(self.replace) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, time, type, bucket, key, table, newName and replace"}
                 - {rule: "self == oldSelf", message: "a restore cannot be changed; create another resource"}
                 - {rule: "!has(self.key) || self.key == '' || (has(self.bucket) && self.bucket != '')", message: a key needs its bucket}
                 - {rule: "!has(self.bucket) || self.bucket == '' || (has(self.type) && self.type != '')", message: a bucket needs its type}
                 - {rule: "!has(self.table) || !has(self.type)", message: a table excludes a type}
                 - {rule: "!has(self.newName) || has(self.table)", message: newName needs a table}
+                - {rule: "!has(self.time) || !has(self.type)", message: "a time excludes a type, since the log has only tables"}
               description: What to restore.
               required: [cluster, url]
               properties:
@@ -56,6 +58,7 @@ spec:
                 url: {type: string, minLength: 1, maxLength: 1000, pattern: "^(file:///|s3://).+$", description: "Folder that all nodes share, as in file:///backups, or S3, as in s3://BUCKET/PREFIX."}
                 backup: {type: string, maxLength: 253, default: "", description: ID of the backup. Defaults to the latest.}
                 # Without nullable the API server would drop a field that has no value, and all would be restored.
+                time: {type: string, nullable: true, maxLength: 40, pattern: "^(latest|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[-+][0-9]{2}:[0-9]{2}))$", description: "Restore tables from the log in url, as they were at this time, such as 2026-01-14T10:18:00Z, or latest. Other bucket types are not restored."}
                 type: {type: string, nullable: true, maxLength: 1000, description: Restore only this bucket type. An empty value fails the restore.}
                 bucket: {type: string, nullable: true, maxLength: 10000, description: Restore only this bucket. An empty value fails the restore.}
                 key: {type: string, nullable: true, maxLength: 10000, description: Restore only this key. An empty value fails the restore.}
@@ -73,6 +76,13 @@ spec:
                 node: {type: string, description: Pod of the node that runs it.}
                 attempts: {type: integer, format: int32, description: Number of nodes that were asked.}
                 backup: {type: string, description: ID of the backup.}
+                time: {type: string, description: "The restored tables are as they were at this time, which all attempts use."}
+                otherTypes:
+                  type: object
+                  description: "What the initial restore with a time has taken from its backup, before it restores the tables."
+                  properties:
+                    objects: {type: integer, format: int64, description: Number of objects.}
+                    gaps: {type: array, maxItems: 20, items: {type: string}, description: What may be missing or is damaged.}
                 clusterID: {type: string, description: ID of the cluster whose data it changes.}
                 parts: {type: integer, format: int64, description: Number of parts.}
                 partsDone: {type: integer, format: int64, description: Number of parts that are done.}

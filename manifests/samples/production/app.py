@@ -67,16 +67,16 @@ def keep_ordering(client: BaseClient) -> None:
 
 
 def check(client: BaseClient, copy: str) -> int:
-    """The orders that were written during the backup may have gaps, so this counts those before the first gap."""
+    """The application numbers its orders, so a table as it was at one time has no gaps."""
     numbers: dict[str, set[int]] = collections.defaultdict(set)
     for page in client.get_paginator("scan").paginate(TableName=copy):
         for item in page["Items"]:
             till, _, number = item["id"]["S"].partition("/")
             numbers[till].add(int(number))
-    whole = sum(next(number for number in itertools.count() if number not in found) for found in numbers.values())
-    print(f"{copy} has {sum(map(len, numbers.values()))} orders, {whole} of them before the first gap")
+    missing = sum(max(found) + 1 - len(found) for found in numbers.values())
+    print(f"{copy} has {sum(map(len, numbers.values()))} orders, and {missing} are missing among them")
     client.delete_table(TableName=copy)
-    return 0 if whole else 1
+    return 0 if numbers and not missing else 1
 
 
 def main() -> int:

@@ -147,22 +147,27 @@ Object RenderConfigMap(const ClusterSpec& spec) {
 }
 
 std::string UnfilledMarkOf(const FirstRestore& restore) {
-  return restore.IsPending() ? restore.url + " " + restore.backup : "";
+  if (!restore.IsPending()) return "";
+  return restore.url + " " + restore.backup + (restore.time.empty() ? "" : "@" + restore.time);
 }
 
 FirstRestore ParseUnfilledMark(const std::string& mark) {
   const size_t blank = mark.rfind(' ');
-  return {"Pending", mark.substr(0, blank), blank == std::string::npos ? "" : mark.substr(blank + 1)};
+  const std::string point = blank == std::string::npos ? "" : mark.substr(blank + 1);
+  const size_t at = point.rfind('@');
+  return {"Pending", mark.substr(0, blank), point.substr(0, at), at == std::string::npos ? "" : point.substr(at + 1)};
 }
 
 Object RenderFirstRestore(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
   Object metadata = Metadata(spec, FirstRestoreName(spec.name));
   metadata["labels"].get_object()[kClusterIdLabel] = input.cluster_id;
+  Object asks{{"cluster", spec.name}, {"url", input.restore.url}, {"backup", input.restore.backup}};
+  if (!input.restore.time.empty()) asks["time"] = input.restore.time;
   return {{"apiVersion", DynamoRestores().api_version()},
           {"kind", DynamoRestores().kind},
           {"metadata", std::move(metadata)},
-          {"spec", {{"cluster", spec.name}, {"url", input.restore.url}, {"backup", input.restore.backup}}}};
+          {"spec", std::move(asks)}};
 }
 
 Object RenderBinding(const RenderInput& input) {

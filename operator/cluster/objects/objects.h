@@ -99,7 +99,8 @@ kube::Object RenderPeerCertificate(const ClusterSpec& spec, const std::string& c
 kube::Object RenderClientCertificate(const ClusterSpec& spec);
 // No pod has this label. The client Service selects it until the first restore has ended.
 inline constexpr char kClosedLabel[] = "dynamo.internal/closed-for-restore";
-// Of the volumes until the first restore has ended: its url, a blank, and its backup. It outlives the DynamoCluster.
+// Of the volumes until the first restore has ended: its url, a blank, its backup, and "@" with its time if it has one.
+// It outlives the DynamoCluster.
 inline constexpr char kUnfilledAnnotation[] = "dynamo.internal/first-restore";
 // Its value; empty: the volumes have none.
 std::string UnfilledMarkOf(const FirstRestore& restore);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
+#include <span>
 #include <vector>
 
 #include "common/admin/restore_outcome.h"
@@ -58,6 +59,32 @@ std::string StatisticsOf(const admin::Backup& job, bool replace) {
   return text;
 }
 
+std::optional<OtherTypes> OtherTypesIn(const kube::Object& restore) {
+  if (kube::Find(restore, "status.otherTypes.objects") == nullptr) return std::nullopt;
+  OtherTypes done{static_cast<uint64_t>(kube::IntAt(restore, "status.otherTypes.objects")), {}};
+  for (const kube::json::value& gap : kube::ArrayAt(restore, "status.otherTypes.gaps")) {
+    if (gap.is_string()) done.gaps.emplace_back(gap.get_string());
+  }
+  return done;
+}
+
+kube::json::array GapsToReport(std::span<const std::string> gaps) {
+  kube::json::array listed;
+  for (const std::string& gap : gaps.first(std::min(gaps.size(), kGapsReported)))
+    listed.emplace_back(kube::BoundedMessage(gap));
+  return listed;
+}
+
+// Empty: the job reads no log.
+std::string SourcesOf(const Job& job) {
+  if (job.time.empty()) return "";
+  const std::string backup = job.ChosenBackup();
+  const std::string others = !job.of_operator ? ""
+                             : backup.empty() ? "; no backup is older, so the other bucket types are empty"
+                                              : "; the other bucket types are from backup " + backup;
+  return fmt::format("; the tables are as they were at {}{}", job.ChosenTime(), others);
+}
+
 }  // namespace
 
 kube::json::array OwnedBy(const kube::Object& owner, const kube::Resource& resource) {
@@ -107,7 +134,8 @@ Job ParseJob(const kube::Object& object) {
     job.asks.bucket = std::move(table);
     job.asks.as = StringAt(object, "spec.newName");
   }
-  for (const char* field : {"spec.newName", "spec.table", "spec.key", "spec.bucket", "spec.type"}) {
+  job.time = StringAt(object, "spec.time");
+  for (const char* field : {"spec.time", "spec.newName", "spec.table", "spec.key", "spec.bucket", "spec.type"}) {
     if (kube::Find(object, field) != nullptr && StringAt(object, field).empty()) job.empty_name = field;
   }
   job.state = StringAt(object, "status.state");
@@ -115,6 +143,8 @@ Job ParseJob(const kube::Object& object) {
   job.attempts = static_cast<int>(kube::IntAt(object, "status.attempts"));
   job.silent_since = StringAt(object, "status.silentSince");
   job.backup = StringAt(object, "status.backup");
+  job.cut = StringAt(object, "status.time");
+  job.other_types = OtherTypesIn(object);
   job.ended_at = StringAt(object, "status.endedAt");
   job.objects = kube::IntAt(object, "status.objects");
   job.parts = kube::IntAt(object, "status.parts");
@@ -142,7 +172,8 @@ Job ParseJob(const kube::Object& object) {
                      StringAt(run, "reason"),
                      StringAt(run, "message"),
                      kube::BoolAt(run, "statusLost"),
-                     StringAt(run, "clusterID")};
+                     StringAt(run, "clusterID"),
+                     StringAt(run, "time")};
   }
   return job;
 }
@@ -167,7 +198,13 @@ std::string Job::ChosenBackup() const {
   return run && !run->backup.empty() ? run->backup : backup;
 }
 
+std::string Job::ChosenTime() const {
+  if (time.empty()) return "";
+  return run && !run->time.empty() ? run->time : cut;
+}
+
 bool Job::HasChangedNothing() const {
+  if (other_types) return false;
   if (Reason() == "NothingRestored") return true;
   // What an interrupted attempt has done is unknown.
   const bool interrupted = attempts > 1 || Reason() == "NodeDown";
@@ -182,6 +219,7 @@ bool Job::WasOnlyTurnedAway() const {
 std::string Job::Fingerprint() const {
   kube::json::array all{name, cluster, asks.url, asks.backup, asks.bucket_type, asks.bucket, asks.key, asks.replace};
   if (!asks.as.empty()) all.emplace_back(asks.as);
+  if (!time.empty()) all.push_back(kube::Object{{"time", time}});
   return ToHex(HashOf(kube::json::serialize(all)));
 }
 
@@ -189,12 +227,14 @@ std::string Job::FingerprintWith(const std::string& backup_id) const {
   Job alike = *this;
   alike.asks.url = WithoutEndSlashes(asks.url);
   alike.asks.backup = backup_id;
+  alike.time = NormalRestoreTime(time);
   return alike.Fingerprint();
 }
 
 std::string EncodeRun(const Job& job, const JobRun& run) {
   kube::Object out{{"of", job.Fingerprint()}, {"uid", run.uid}, {"backup", run.backup}, {"at", run.at}};
   if (!run.cluster_id.empty()) out["clusterID"] = run.cluster_id;
+  if (!run.time.empty()) out["time"] = run.time;
   if (run.status_lost) out["statusLost"] = true;
   if (run.state.empty()) return kube::json::serialize(out);
   out["state"] = run.state;
@@ -260,6 +300,31 @@ bool IsOlderThanData(const kube::Object& restore, const kube::Object& cluster) {
   return ready != nullptr && ready->reason == kClusterRestoring;
 }
 
+admin::BackupOperation NextRestoreOperation(const Job& job) {
+  admin::BackupOperation asks = job.asks;
+  // No client changes the data of a cluster that waits for its first restore.
+  asks.resume_only = !job.of_operator && job.attempts > 0;
+  asks.without_tables = job.RestoresOtherTypes();
+  const bool reads_log = !job.time.empty() && !asks.without_tables;
+  asks.backup = reads_log ? "" : job.ChosenBackup();
+  // The nodes refuse the first millisecond, and would take 0 for the latest backup.
+  if (reads_log) asks.at_ms = ParseRestoreTime(job.ChosenTime()).value_or(1);
+  return asks;
+}
+
+admin::Backup WholeProgress(const Job& job, admin::Backup progress) {
+  if (job.time.empty()) return progress;
+  // The node reports the base of the log, and the stamp that it takes for the time.
+  progress.backup = job.ChosenBackup();
+  progress.cut_ms = ParseRestoreTime(job.ChosenTime()).value_or(0);
+  if (!job.other_types) return progress;
+  progress.objects += job.other_types->objects;
+  progress.gaps.insert(progress.gaps.begin(), job.other_types->gaps.begin(), job.other_types->gaps.end());
+  return progress;
+}
+
+kube::Object ToJson(const OtherTypes& done) { return {{"objects", done.objects}, {"gaps", GapsToReport(done.gaps)}}; }
+
 JobState StateOf(const Job& job, const admin::Backup& progress) {
   if (progress.state == "running") {
     const std::string waits = progress.error.empty() ? "" : ", waiting: " + InWordsOfResources(progress.error);
@@ -277,17 +342,18 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
       return {"Failed", "NothingRestored", progress.error};
     return {"Failed", "JobFailed", InWordsOfResources(progress.error)};
   }
-  if (job.restores && !job.asks.bucket_type.empty() && admin::RestoredNothing(progress)) {
+  // A table may have been empty at that time. The node refuses one that did not exist.
+  if (job.restores && job.time.empty() && !job.asks.bucket_type.empty() && admin::RestoredNothing(progress)) {
     std::string names = job.asks.bucket_type;
     for (const std::string& name : {job.asks.bucket, job.asks.key}) names += name.empty() ? "" : "/" + name;
     const std::string has =
         progress.expired == 0 ? "no objects" : "only " + CountText(progress.expired, "expired Redis key");
     return {"Failed", "NothingRestored", fmt::format("backup {} has {} under {}", progress.backup, has, names)};
   }
-  if (progress.gaps.empty()) return {"Complete", "Complete", StatisticsOf(progress, job.asks.replace)};
+  if (progress.gaps.empty()) return {"Complete", "Complete", StatisticsOf(progress, job.asks.replace) + SourcesOf(job)};
   std::string message = "objects may be missing: " + progress.gaps.front();
   if (progress.gaps.size() > 1) message += fmt::format(", and {} more in status.gaps", progress.gaps.size() - 1);
-  if (job.restores) message += "; " + StatisticsOf(progress, job.asks.replace);
+  if (job.restores) message += "; " + StatisticsOf(progress, job.asks.replace) + SourcesOf(job);
   return {"Partial", "Incomplete", std::move(message)};
 }
 
@@ -312,8 +378,7 @@ kube::Object ReportJob(const Job& job, const JobState& state, const std::optiona
                    {"conditions", conditions.ToJson()}};
   if (ended && job.ended_at.empty()) out["endedAt"] = now;
   if (!progress) return out;
-  std::vector<std::string> gaps = progress->gaps;
-  gaps.resize(std::min(gaps.size(), kGapsReported));
+  if (progress->cut_ms != 0) out["time"] = admin::MomentText(progress->cut_ms);
   out["backup"] = progress->backup;
   out["parts"] = progress->parts;
   out["partsDone"] = progress->parts_done;
@@ -322,8 +387,7 @@ kube::Object ReportJob(const Job& job, const JobState& state, const std::optiona
   out["kept"] = progress->kept;
   out["younger"] = progress->younger;
   if (job.restores) out["expired"] = progress->expired;
-  kube::json::array& listed = out["gaps"].emplace_array();
-  for (const std::string& gap : gaps) listed.emplace_back(kube::BoundedMessage(gap));
+  out["gaps"] = GapsToReport(progress->gaps);
   return out;
 }
 

@@ -4,11 +4,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/admin/types.h"
 #include "common/base/time.h"
 #include "common/kube/conditions.h"
 #include "common/kube/kube_object.h"
+#include "operator/cluster/spec/restore_time.h"
 
 namespace dynamo::op {
 
@@ -47,6 +49,13 @@ struct JobRun {
   std::string state = {}, reason = {}, message = {};  // Of its end; empty until then.
   bool status_lost = false;                           // So the status may not count all attempts.
   std::string cluster_id = {};                        // Of the data that it has run on; empty: unknown.
+  std::string time = {};                              // Of the tables; see Job::cut.
+};
+
+// The result of the first of two operations: a first restore with a time takes all but the tables from a backup.
+struct OtherTypes {
+  uint64_t objects = 0;
+  std::vector<std::string> gaps;
 };
 
 struct Job {
@@ -56,7 +65,8 @@ struct Job {
   int64_t generation = 0;
   std::optional<WallMicros> created;
   admin::BackupOperation asks;
-  std::string empty_name;  // The field type, bucket or key of a restore that is there without a value.
+  std::string time;        // To which a restore takes the tables, as the spec says; empty: it reads no log.
+  std::string empty_name;  // A field of a restore that selects something, and is there without a value.
   std::string schedule;    // That owns it, and whose label it has; empty: none.
   std::string schedule_uid;
   bool of_operator = false;  // The first restore of a cluster.
@@ -70,6 +80,8 @@ struct Job {
   int attempts = 0;
   std::string silent_since;  // RFC 3339; empty: the node answers.
   std::string backup;
+  std::string cut;  // The time of the tables that it restores or has saved, as admin::MomentText; empty: unknown.
+  std::optional<OtherTypes> other_types;
   std::string ended_at;  // RFC 3339.
   int64_t objects = 0, parts = 0;
   kube::Conditions conditions;
@@ -85,6 +97,13 @@ struct Job {
   bool IsComplete() const;
   // The backup that a restore uses; empty: it has not chosen the latest yet.
   std::string ChosenBackup() const;
+  // Empty: the restore reads no log, or has not chosen yet. Once there is a time, an empty ChosenBackup is a choice,
+  // too.
+  std::string ChosenTime() const;
+  // It has a backup and a time, and has not restored the backup yet.
+  bool RestoresOtherTypes() const { return !time.empty() && !ChosenBackup().empty() && !other_types; }
+  // Of the operation that is next or running.
+  std::string OperationId() const { return other_types ? id + "-tables" : id; }
   // It has failed before it restored an object, or its backup had none.
   bool HasChangedNothing() const;
   // Nodes were asked, and all of them were busy each time.
@@ -122,6 +141,11 @@ bool IsOlderThanData(const kube::Object& restore, const kube::Object& cluster);
 struct JobState {
   std::string state, reason, message;
 };
+// What the node is asked for in the next operation of a restore that has made its choice.
+admin::BackupOperation NextRestoreOperation(const Job& job);
+// The progress of the job, given that of its present operation.
+admin::Backup WholeProgress(const Job& job, admin::Backup progress);
+kube::Object ToJson(const OtherTypes& done);
 // The node's answer about the job.
 JobState StateOf(const Job& job, const admin::Backup& progress);
 

@@ -532,6 +532,7 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   spec.backup_volume_claim = StringAt(object, "spec.backup.volumeClaim");
   spec.restore_url = StringAt(object, "spec.restoreFrom.url");
   spec.restore_backup = StringAt(object, "spec.restoreFrom.backup");
+  spec.restore_time = StringAt(object, "spec.restoreFrom.time");
   spec.ignored = IgnoredFields(object, spec.read_quorum);
   for (const auto read :
        {CheckAllWasRead, ReadStorage, ReadSites, ReadConfig, ReadPod, ReadAdmin, ReadTemplates, CheckMemory,

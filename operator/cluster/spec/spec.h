@@ -103,6 +103,7 @@ struct ClusterSpec {
   std::string backup_credentials_secret;             // Holds the keys for S3; empty: there is none.
   std::string backup_volume_claim;                   // Shared by all nodes; empty: there is none.
   std::string restore_url, restore_backup;           // What a new cluster begins with; an empty backup: the latest.
+  std::string restore_time;                          // Of its tables, which then come from the log.
   std::string cluster_domain = "cluster.local";      // DNS domain of the Kubernetes cluster, not from the resource.
   // From the status. Running nodes change between plaintext and TLS by way of "optional".
   std::string tls_peer_mode = "off";

@@ -13,10 +13,11 @@
 #include "common/users/users_reloader.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/spec/job.h"
+#include "operator/controller/backup/job_reconciler.h"
+#include "operator/controller/backup/log_reconciler.h"
+#include "operator/controller/backup/schedule_reconciler.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/certificate_secrets.h"
-#include "operator/controller/job_reconciler.h"
-#include "operator/controller/schedule_reconciler.h"
 #include "operator/controller/user_reconciler.h"
 
 namespace dynamo::op {
@@ -156,6 +157,8 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name, con
     };
     reconciler =
         std::make_unique<UserReconciler>(client_.get(), Logger(), nodes_, password, /*hash_iterations=*/1, hash);
+  } else if (plural == "logs") {
+    reconciler = std::make_unique<LogReconciler>(client_.get(), &events, Logger(), nodes_);
   } else if (plural == "buckettypes") {
     reconciler = std::make_unique<BucketTypeReconciler>(client_.get(), Logger(), nodes_);
   } else if (plural == "backupschedules") {
@@ -200,6 +203,7 @@ Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod,
   if (path.starts_with("/backups") && storage_hangs) return Fail(Errc::kTimeout, "no answer");
   if (path.starts_with("/backups") && folder_is_gone) return admin::Client::Reply{500, R"({"error": "no folder"})"};
   if (path.starts_with("/backups")) return ReplyWith(folder_);
+  if (path == "/backup-log" && nodes_have_log) return method == "GET" ? ReplyWith(log) : ChangeLog(body);
   if (path == "/metrics") {
     Metrics of_node;
     if (nodes_read_limits) of_node.counter(kLimitRefusalsCounter, "");
@@ -231,6 +235,16 @@ Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod,
   return Start(std::move(job), fields);
 }
 
+Result<admin::Client::Reply> ResourceWorld::ChangeLog(const std::string& body) {
+  const auto& asked = log_changes.emplace_back(admin::FromJson<admin::BackupLogSettings>(body).value());
+  if (log_refusal) return *log_refusal;
+  if (asked.url != log.url) log = {};
+  log.url = asked.url;
+  log.days = asked.days;
+  if (log_answer_is_lost) return Fail(Errc::kTimeout, "no answer");
+  return ReplyWith(log);
+}
+
 Result<admin::Client::Reply> ResourceWorld::Start(NodeJob job, const kube::Object& body) {
   const auto running =
       std::ranges::find_if(jobs, [&](const NodeJob& other) { return other.pod == job.pod && Runs(other); });
@@ -254,6 +268,7 @@ Result<admin::Client::Reply> ResourceWorld::Start(NodeJob job, const kube::Objec
   job.progress.backup = job.asks.backup;
   if (job.type == "backup" && job.asks.backup.empty()) job.progress.backup = fmt::format("b{}", ++backups_);
   if (job.type == "restore" && job.asks.backup.empty()) job.progress.backup = StoredIds().back();
+  if (job.asks.reads_log()) job.progress.backup = "base";
   begun.push_back(job);
   jobs.push_back(job);
   return ReplyWith(job.progress);
@@ -284,9 +299,14 @@ void ResourceWorld::StoreBackup(const std::string& id, bool complete) {
   for (admin::Backups::Summary& backup : folder_.backups) backup.latest = false;
   admin::Backups::Summary& added = folder_.backups.emplace_back();
   added.id = id;
-  added.ended_ms = clock.Wall() / 1000;
+  added.began_ms = added.ended_ms = clock.Wall() / 1000;
   added.complete = complete;
   added.latest = true;
+}
+
+void ResourceWorld::StoreLog(std::vector<admin::LogInterval> window, const std::string& error) {
+  folder_.log = std::move(window);
+  folder_.log_error = error;
 }
 
 std::vector<std::string> ResourceWorld::StoredIds() const {

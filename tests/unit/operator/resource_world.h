@@ -57,7 +57,7 @@ class ResourceWorld {
 
   // ---- The operator. Each pass is that of a new process.
 
-  // `name`: of the resource; for users, of the cluster. Returns whether it has succeeded.
+  // `name`: of the resource; for users and "logs", of the cluster. Returns whether it has succeeded.
   // With `between`, the same reconciler passes twice, first for the resource `first` if there is one.
   bool Pass(const std::string& plural, const std::string& name, const std::function<void()>& between = nullptr,
             const std::string& first = "");
@@ -74,6 +74,7 @@ class ResourceWorld {
   void DeleteStored(const std::string& id);
   void DamageStored(const std::string& id);
   void GiveFolderToAnotherCluster() { folder_.of_other_cluster = true; }
+  void StoreLog(std::vector<admin::LogInterval> window, const std::string& error = "");
   std::vector<std::string> StoredIds() const;
   // Such as "demo-a-0 backup", for each operation that has begun.
   std::vector<std::string> Asked() const;
@@ -86,6 +87,10 @@ class ResourceWorld {
   std::string token = "none";                                     // Of the last node that was asked.
   std::vector<NodeJob> jobs, begun;
   admin::Topology ring;
+  admin::BackupLog log;
+  std::vector<admin::BackupLogSettings> log_changes;  // That were asked for.
+  std::optional<admin::Client::Reply> log_refusal;    // The answer to these; nullopt: they are made.
+  bool nodes_have_log = true, log_answer_is_lost = false;
   bool nodes_read_limits = true;
   int passwords_hashed = 0;
   Duration time_of_a_hash{0};
@@ -97,6 +102,7 @@ class ResourceWorld {
   http::Answer AnswerAsApiServer(const http::Request& request);
   Result<admin::Client::Reply> AnswerAsNode(const std::string& pod, const std::string& method, const std::string& path,
                                             const std::string& body);
+  Result<admin::Client::Reply> ChangeLog(const std::string& body);
   Result<admin::Client::Reply> Start(NodeJob job, const kube::Object& body);
 
   std::unique_ptr<kube::RestClient> client_;

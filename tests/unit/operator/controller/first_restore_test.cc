@@ -77,6 +77,26 @@ TEST(FirstRestore, GoesOnWhenItsVolumesAreAdopted) {
   EXPECT_TRUE(world.RunUntilReady()) << "filled volumes are not filled again";
 }
 
+TEST(FirstRestore, KeepsItsTimeThroughACorrectionAndAnAdoption) {
+  const std::string cluster = ResourceWorld::PathOf("clusters", "demo");
+  const std::string restore = ResourceWorld::PathOf("restores", "demo-initial");
+  World world;
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}, {"time", "latest"}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  EXPECT_EQ(StringAt(world.api.Get(restore), "spec.time"), "latest");
+  world.Apply({{"restoreFrom", {{"time", "2026-01-14T10:18:00+01:00"}}}});
+  world.api.Do("DELETE", restore);
+  world.Turn(2);
+  const std::string id = StringAt(world.Cluster(), "status.clusterID");
+  world.api.Do("DELETE", cluster);
+  world.Act();
+  world.Apply({{"restoreFrom", nullptr}});
+  world.api.Do("PATCH", cluster, {{"metadata", {{"annotations", {{kAdoptAnnotation, id}}}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  EXPECT_EQ(StringAt(world.api.Get(restore), "spec.time"), "2026-01-14T10:18:00+01:00");
+  EXPECT_EQ(StringAt(world.api.Get(restore), "spec.backup"), "");
+}
+
 std::string MarkOfFirstVolume(World* world) {
   return kube::AnnotationOf(world->api.Get("/api/v1/namespaces/shop/persistentvolumeclaims/data-demo-a-0"),
                             kUnfilledAnnotation);

@@ -12,6 +12,8 @@
 
 namespace dynamo::op {
 
+inline constexpr uint64_t kNoonMs = 1'768'392'000'000;  // 2026-01-14T12:00:00Z
+
 class JobTest : public ::testing::Test, protected ResourceWorld {
  protected:
   void Backup() { Pass("backups", "monday"); }

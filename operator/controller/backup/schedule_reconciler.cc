@@ -1,4 +1,4 @@
-#include "operator/controller/schedule_reconciler.h"
+#include "operator/controller/backup/schedule_reconciler.h"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,8 @@
 
 #include "common/base/hash.h"
 #include "common/base/text.h"
+#include "operator/controller/backup/restore_log.h"
 #include "operator/controller/resource_metrics.h"
-#include "operator/controller/restore_log.h"
 
 namespace dynamo::op {
 namespace {

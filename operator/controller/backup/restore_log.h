@@ -21,12 +21,12 @@ class RestoreLog {
   // ConfigMap belongs to something else.
   kube::Answer<std::optional<std::string>> Claim(const Job& job);
   struct Source {
-    std::string url, backup;
+    std::string url, backup, time;  // See RestorePoint.
   };
   // The backup of which a first restore may have written objects to this data; nullopt: none has.
   kube::Answer<std::optional<Source>> FirstSource();
-  // Notes that the first restore `job` is about to write objects of this backup.
-  kube::Answer<void> ClaimFirst(const Job& job, const std::string& backup);
+  // Notes that the first restore `job` is about to write what it has chosen.
+  kube::Answer<void> ClaimFirst(const Job& job);
   // Forgets the restore, which has changed nothing.
   kube::Answer<void> Release(const Job& job);
 

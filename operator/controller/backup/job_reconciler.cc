@@ -1,4 +1,4 @@
-#include "operator/controller/job_reconciler.h"
+#include "operator/controller/backup/job_reconciler.h"
 
 #include <fmt/format.h>
 
@@ -36,10 +36,12 @@ const NodeView* NodeNamed(const JobNodes& nodes, const std::string& name) {
   return nullptr;
 }
 
-// Whether `other` has begun to write another backup to objects that `job` restores from `backup`.
-bool WouldMixWith(const Job& other, const Job& job, const std::string& backup) {
+RestorePoint ChoiceOf(const Job& job) { return {job.ChosenBackup(), job.ChosenTime()}; }
+
+// Whether `other` has begun to write another backup or time to objects that `job` restores.
+bool WouldMixWith(const Job& other, const Job& job) {
   if (other.id == job.id || other.cluster != job.cluster || other.attempts == 0) return false;
-  if (other.ChosenBackup() == backup && IsSameFolder(other.asks.url, job.asks.url)) return false;
+  if (ChoiceOf(other) == ChoiceOf(job) && IsSameFolder(other.asks.url, job.asks.url)) return false;
   using Asks = admin::BackupOperation;
   return std::ranges::all_of(std::array{&Asks::bucket_type, &Asks::bucket, &Asks::key}, [&](const auto name) {
     return (other.asks.*name).empty() || (job.asks.*name).empty() || other.asks.*name == job.asks.*name;
@@ -73,15 +75,24 @@ JobState RanBefore(const std::string& when) {
                   when)};
 }
 
+// Empty: there is none.
+std::string FaultOfSpec(const Job& job) {
+  if (!job.restores) return "";
+  if (!job.empty_name.empty())
+    return fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name);
+  if (job.time.empty()) return "";
+  if (job.time != kLatestTime && !ParseRestoreTime(job.time))
+    return fmt::format("the time \"{}\" is invalid: expected latest, or one such as 2026-01-14T10:18:00Z", job.time);
+  if (!job.of_operator && !job.asks.backup.empty()) return "spec.time excludes spec.backup: it restores from the log";
+  return "";
+}
+
 // The state that the job gets instead of a further attempt. `object`: its resource. `has_begun`: an earlier first
 // restore has read from its url.
 std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const JobNodes& nodes, bool has_begun) {
   const Object& cluster = nodes.cluster;
   const bool awaits_restore = kube::StringAt(cluster, "status.restore.state") == "Pending";
-  if (job.restores && !job.empty_name.empty()) {
-    return JobState{"Failed", "SpecInvalid",
-                    fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name)};
-  }
+  if (std::string fault = FaultOfSpec(job); !fault.empty()) return JobState{"Failed", "SpecInvalid", std::move(fault)};
   if (!nodes.unavailable.empty()) return JobState{"Pending", "ClusterUnavailable", nodes.unavailable};
   const std::string began_at = job.run && job.attempts > 0 && !job.restores ? job.run->cluster_id : "";
   const std::string cluster_id = kube::StringAt(cluster, "status.clusterID");
@@ -131,12 +142,43 @@ bool MayBeCreatedAgain(const Job& job) {
   return job.Reason() != kOlderThanData && (never_launched || job.HasChangedNothing() || job.WasOnlyTurnedAway());
 }
 
+// Whether the spec of a first restore allows what an earlier one has chosen.
+bool AsksFor(const Job& job, const RestoreLog::Source& source) {
+  const bool same_time = job.time == kLatestTime ? !source.time.empty() : NormalRestoreTime(job.time) == source.time;
+  return same_time && IsSameFolder(job.asks.url, source.url) &&
+         (job.asks.backup.empty() || job.asks.backup == source.backup);
+}
+
+// What a restore reads from the folder. Errors as those of TimeInLog and LastBackupBefore.
+Result<RestorePoint> ChooseIn(const admin::Backups& folder, const Job& job) {
+  if (job.time.empty()) {
+    const auto latest = std::ranges::find_if(folder.backups, &admin::Backups::Summary::latest);
+    if (latest == folder.backups.end()) return Fail(Errc::kNotFound, "there is no backup in " + job.asks.url);
+    return RestorePoint{latest->id, ""};
+  }
+  const Result<uint64_t> time_ms = TimeInLog(folder, job.asks.url, job.time);
+  if (!time_ms) return Fail(time_ms.error());
+  Result<std::string> backup = job.asks.backup;
+  if (job.of_operator && job.asks.backup.empty()) backup = LastBackupBefore(folder, *time_ms);
+  if (!backup) return Fail(backup.error());
+  return RestorePoint{*backup, admin::MomentText(*time_ms)};
+}
+
 JobState OtherBackup(const Job& job, const RestoreLog::Source& source) {
+  if (!source.time.empty()) {
+    return {
+        "Failed", "OtherBackup",
+        fmt::format("the cluster {} may have objects of {} as of {} already, which would stay among those of another "
+                    "time. Name that time{} in spec.restoreFrom, or delete the cluster and its volumes, and create it "
+                    "again",
+                    job.cluster, source.url, source.time,
+                    source.backup.empty() ? " and no backup" : " and the backup " + source.backup)};
+  }
   return {"Failed", "OtherBackup",
           fmt::format("the cluster {} may have objects of backup {} in {} already, which would stay among those of "
-                      "another one. Name that backup in spec.restoreFrom, or delete the cluster and its volumes, and "
+                      "another one. Name that backup{} in spec.restoreFrom, or delete the cluster and its volumes, and "
                       "create it again",
-                      job.cluster, source.backup, source.url)};
+                      job.cluster, source.backup, source.url, job.time.empty() ? "" : " and no time")};
 }
 
 // Of a restore that has noted no cluster id.
@@ -202,9 +244,11 @@ NextPass JobReconciler::Pass(Subject* subject) {
 NextPass JobReconciler::Follow(Subject* subject, const JobNodes& nodes) {
   const Job job = JobOf(*subject);
   const NodeView* node = NodeNamed(nodes, job.node);
-  const auto progress = node == nullptr ? Fail(Errc::kUnavailable, job.node + " is not ready")
-                                        : nodes_.connect(*node, nodes_.timeout).GetOperation<admin::Backup>(job.id);
+  auto progress = node == nullptr
+                      ? Fail(Errc::kUnavailable, job.node + " is not ready")
+                      : nodes_.connect(*node, nodes_.timeout).GetOperation<admin::Backup>(job.OperationId());
   if (progress) {
+    progress = WholeProgress(job, *progress);
     // An earlier release has begun the job, or a tool has replaced the metadata.
     if (job.restores && !job.of_operator && !job.run) {
       const auto logged = RestoreLog(client(), nodes.cluster).Claim(job);
@@ -212,8 +256,13 @@ NextPass JobReconciler::Follow(Subject* subject, const JobNodes& nodes) {
     }
     JobRun run = job.run.value_or(JobRun{job.id, progress->backup, kube::Time(Now())});
     run.cluster_id = kube::StringAt(nodes.cluster, "status.clusterID");
+    run.time = job.ChosenTime();
     if (const auto noted = WriteRun(subject, job, run); !noted) return tl::unexpected(noted.error());
-    return Report(subject, StateOf(job, *progress), *progress);
+    if (!job.RestoresOtherTypes() || progress->state != "done")
+      return Report(subject, StateOf(job, *progress), *progress);
+    const Object done{{"otherTypes", ToJson(OtherTypes{progress->objects, progress->gaps})}};
+    if (const auto noted = subject->WriteStatus(done); !noted) return tl::unexpected(noted.error());
+    return Begin(subject, nodes);
   }
   const WallMicros now = Now(), since = kube::ParseTime(job.silent_since).value_or(now);
   if (progress.error().code != Errc::kNotFound && now - since < kSilenceMax) {
@@ -225,7 +274,7 @@ NextPass JobReconciler::Follow(Subject* subject, const JobNodes& nodes) {
   }
   log().Warn("job_lost kind={} name={} node={} error={}", resource().kind, kube::KeyOf(subject->object()), job.node,
              Quoted(progress.error().message));
-  if (job.attempts < kJobAttemptsMax) return Begin(subject, nodes);
+  if (job.attempts < kJobAttemptsMax + (job.other_types ? 1 : 0)) return Begin(subject, nodes);
   return Report(subject, {"Failed", "NodeDown",
                           fmt::format("{} attempts were interrupted; the last one: {}: {}", job.attempts, job.node,
                                       progress.error().message)});
@@ -244,8 +293,12 @@ NextPass JobReconciler::Search(Subject* subject, const JobNodes& nodes) {
   return Begin(subject, nodes);
 }
 
-tl::expected<std::string, JobState> JobReconciler::ChooseBackup(const Job& job, const JobNodes& nodes) const {
-  if (std::string chosen = job.ChosenBackup(); !chosen.empty()) return chosen;
+tl::expected<RestorePoint, JobState> JobReconciler::Choose(const Job& job, const JobNodes& nodes) const {
+  if (RestorePoint chosen = ChoiceOf(job); !(job.time.empty() ? chosen.backup : chosen.time).empty()) return chosen;
+  // The node checks the time, and waits for one that the log is about to reach. A first restore must know before it
+  // writes the backup, after which no other time is accepted.
+  if (!job.time.empty() && job.time != kLatestTime && !job.of_operator)
+    return RestorePoint{"", NormalRestoreTime(job.time)};
   Error error;
   for (size_t i = 0; i < std::min<size_t>(nodes.ready.size(), kJobAttemptsMax); ++i) {
     const auto stored = ListBackups(nodes_, nodes.ready[i], job.asks.url);
@@ -253,9 +306,10 @@ tl::expected<std::string, JobState> JobReconciler::ChooseBackup(const Job& job, 
       error = stored.error();
       continue;
     }
-    const auto latest = std::ranges::find_if(stored->backups, &admin::Backups::Summary::latest);
-    if (latest != stored->backups.end()) return latest->id;
-    return tl::unexpected(JobState{"Failed", "JobFailed", "there is no backup in " + job.asks.url});
+    const Result<RestorePoint> chosen = ChooseIn(*stored, job);
+    if (chosen) return *chosen;
+    error = chosen.error();
+    break;
   }
   if (!MayPass(error)) return tl::unexpected(JobState{"Failed", "JobFailed", error.message});
   return tl::unexpected(JobState{"Pending", kBackupsUnreadable, error.message});
@@ -279,28 +333,26 @@ NextPass JobReconciler::BeginBackup(Subject* subject, const JobNodes& nodes) {
   if (!restores) return tl::unexpected(restores.error());
   // This backup would become the latest, with the mistake that the restore is to take back.
   for (const Job& restore : *restores) {
-    if (!restore.ChosenBackup().empty() || restore.cluster != job.cluster ||
+    if (!restore.ChosenBackup().empty() || !restore.time.empty() || restore.cluster != job.cluster ||
         !IsSameFolder(restore.asks.url, job.asks.url) || IsOverdue(restore, job, Now()))
       continue;
     return Report(subject,
                   {"Pending", "NodesBusy", fmt::format("the restore {} chooses its backup first", restore.name)});
   }
-  return Launch(subject, nodes, "");
+  return Launch(subject, nodes, {});
 }
 
 NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
                                      const std::optional<RestoreLog::Source>& source) {
   Job job = JobOf(*subject);
-  if (source) {
-    if (job.asks.backup.empty()) job.asks.backup = source->backup;
-    if (!IsSameFolder(job.asks.url, source->url) || job.asks.backup != source->backup)
-      return Report(subject, OtherBackup(job, *source));
-  }
-  const auto backup = ChooseBackup(job, nodes);
-  if (!backup) return ReportNoChoice(subject, backup.error());
-  job.backup = *backup;
+  if (source && !AsksFor(job, *source)) return Report(subject, OtherBackup(job, *source));
+  const auto point = source ? RestorePoint{source->backup, source->time} : Choose(job, nodes);
+  if (!point) return ReportNoChoice(subject, point.error());
+  job.backup = point->backup;
+  job.cut = point->time;
   // The choice holds while the restore waits.
-  const Object choice{{"backup", *backup}, {"clusterID", kube::StringAt(nodes.cluster, "status.clusterID")}};
+  Object choice{{"backup", point->backup}, {"clusterID", kube::StringAt(nodes.cluster, "status.clusterID")}};
+  if (!point->time.empty()) choice["time"] = point->time;
   if (const auto chosen = subject->WriteStatus(choice); !chosen) return tl::unexpected(chosen.error());
   if (std::string paused = WhyPaused(nodes.cluster); !paused.empty())
     return Report(subject, {"Pending", kClusterPaused, std::move(paused)});
@@ -312,7 +364,7 @@ NextPass JobReconciler::BeginRestore(Subject* subject, const JobNodes& nodes,
   // One restore of a cluster is claimed at a time, so that the next one sees it.
   const std::string cluster = kube::UidOf(nodes.cluster);
   if (const std::lock_guard lock(mutex_); !beginning_.insert(cluster).second) return kPollJob;
-  NextPass next = ClaimRestore(subject, nodes, job, *backup, /*claimed_first=*/source.has_value());
+  NextPass next = ClaimRestore(subject, nodes, job, /*claimed_first=*/source.has_value());
   const std::lock_guard lock(mutex_);
   beginning_.erase(cluster);
   return next;
@@ -330,13 +382,12 @@ NextPass JobReconciler::ReportNoChoice(Subject* subject, const JobState& why) {
   return After(subject->WriteStatus(fields), kPollPending);
 }
 
-NextPass JobReconciler::ClaimRestore(Subject* subject, const JobNodes& nodes, const Job& job, const std::string& backup,
-                                     bool claimed_first) {
+NextPass JobReconciler::ClaimRestore(Subject* subject, const JobNodes& nodes, const Job& job, bool claimed_first) {
   RestoreLog restores(client(), nodes.cluster);
   const auto others = UnendedRestores(kube::LiveReader(client()), kube::NamespaceOf(subject->object()));
   if (!others) return tl::unexpected(others.error());
   for (const Job& other : *others) {
-    if (job.attempts > 0 || !WouldMixWith(other, job, backup)) continue;
+    if (job.attempts > 0 || !WouldMixWith(other, job)) continue;
     return Report(subject, {"Pending", "NodesBusy",
                             fmt::format("the restore {} writes another backup to the same objects", other.name)});
   }
@@ -349,14 +400,15 @@ NextPass JobReconciler::ClaimRestore(Subject* subject, const JobNodes& nodes, co
     if (!earlier) return tl::unexpected(earlier.error());
     if (const std::optional<std::string>& when = *earlier) return Report(subject, RanBefore(*when));
   } else if (!claimed_first) {
-    if (const auto noted = restores.ClaimFirst(job, backup); !noted) return tl::unexpected(noted.error());
+    if (const auto noted = restores.ClaimFirst(job); !noted) return tl::unexpected(noted.error());
   }
-  return Launch(subject, nodes, backup);
+  return Launch(subject, nodes, ChoiceOf(job));
 }
 
-NextPass JobReconciler::Launch(Subject* subject, const JobNodes& nodes, const std::string& backup) {
+NextPass JobReconciler::Launch(Subject* subject, const JobNodes& nodes, const RestorePoint& point) {
   const Job job = JobOf(*subject);
-  JobRun run{job.id, backup, job.run ? job.run->at : kube::Time(Now())};
+  JobRun run{job.id, point.backup, job.run ? job.run->at : kube::Time(Now())};
+  run.time = point.time;
   run.status_lost = job.run && (job.run->status_lost || job.node.empty());
   run.cluster_id = kube::StringAt(nodes.cluster, "status.clusterID");
   if (const auto noted = WriteRun(subject, job, run); !noted) return tl::unexpected(noted.error());
@@ -365,10 +417,7 @@ NextPass JobReconciler::Launch(Subject* subject, const JobNodes& nodes, const st
 
 NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
   const Job job = JobOf(*subject);
-  admin::BackupOperation asks = job.asks;
-  if (job.run && job.restores) asks.backup = job.run->backup;
-  // No client changes the data of a cluster that waits for its first restore.
-  asks.resume_only = job.restores && !job.of_operator && job.attempts > 0;
+  admin::BackupOperation asks = job.restores ? NextRestoreOperation(job) : job.asks;
   if (!job.schedule.empty() && !job.restores)
     asks.backup = NewScheduledBackupId(job, kube::StringAt(nodes.cluster, "status.clusterID"), Now());
   std::string busy;
@@ -389,7 +438,7 @@ NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
     if (kube::StringAt(subject->object(), "status.startedAt").empty()) fields["startedAt"] = kube::Time(Now());
     if (const auto written = subject->WriteStatus(fields); !written) return tl::unexpected(written.error());
     const auto started = nodes_.connect(node, nodes_.operation_timeout)
-                             .Start<admin::Backup>(job.id, job.restores ? "restore" : "backup", asks);
+                             .Start<admin::Backup>(job.OperationId(), job.restores ? "restore" : "backup", asks);
     if (started) {
       events_->Record(subject->object(), kube::EventType::kNormal, job.restores ? "RestoreStarted" : "BackupStarted",
                       node.name);
@@ -420,13 +469,13 @@ NextPass JobReconciler::Cancel(Subject* subject) {
                        [&job](const NodeView& node) { return node.name == job.node; });
   for (const NodeView& node : asked) {
     admin::Client admin = nodes_.connect(node, nodes_.timeout);
-    const auto progress = admin.GetOperation<admin::Backup>(job.id);
+    const auto progress = admin.GetOperation<admin::Backup>(job.OperationId());
     known_to_node |= progress.has_value();
     if (progress ? progress->state != "running" : progress.error().code == Errc::kNotFound) continue;
     may_run |= progress.has_value() || job.node.empty() || job.node == node.name;
     if (!progress) continue;
-    const auto cancelled =
-        admin.Start<admin::Backup>(job.id + "-cancel", "cancel-backup", admin::CancelBackupOperation{job.id});
+    const auto cancelled = admin.Start<admin::Backup>(job.id + "-cancel", "cancel-backup",
+                                                      admin::CancelBackupOperation{job.OperationId()});
     log().Info("job_cancelled kind={} name={} node={} error={}", resource().kind, kube::KeyOf(subject->object()),
                node.name, Quoted(cancelled ? "" : cancelled.error().message));
   }
@@ -459,6 +508,7 @@ NextPass JobReconciler::Close(Subject* subject) {
   const kube::Condition why = ready == nullptr ? kube::Condition() : *ready;
   JobRun ended{job.id, job.backup, job.ended_at, job.state, why.reason, why.message};
   ended.cluster_id = job.run ? job.run->cluster_id : kube::StringAt(subject->object(), "status.clusterID");
+  ended.time = job.cut;
   // A tool has replaced the annotation. What a later check has found is not the result, and is checked again.
   if (job.state == "Complete" && why.reason != "Complete" && (why.reason != kOtherData || !ended.cluster_id.empty())) {
     ended.reason = "Complete";
@@ -496,6 +546,7 @@ NextPass JobReconciler::Recall(Subject* subject, const JobRun& run) {
   Object fields = ReportJob(job, state, std::nullopt, in_future ? kube::Time(Now()) : run.at);
   fields["node"] = nullptr;
   fields["backup"] = run.backup;
+  if (ParseRestoreTime(run.time)) fields["time"] = NormalRestoreTime(run.time);
   if (job.restores) fields["clusterID"] = run.cluster_id;
   const auto written = subject->WriteStatus(fields);
   if (written || written.error().kind != kube::ApiError::Kind::kInvalid) return After(written, kPollJob);

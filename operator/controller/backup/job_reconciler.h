@@ -1,8 +1,8 @@
 // Runs the jobs that DynamoBackups and DynamoRestores ask for: asks a ready node, follows the job, and asks another
 // node if the first one restarts or falls silent.
 //
-// Each step is recorded before it is taken. All attempts of a restore use one backup. A job that has ended does not run
-// again, and one whose resource is deleted is cancelled.
+// Each step is recorded before it is taken. All attempts of a restore use one backup and one time. A job that has
+// ended does not run again, and one whose resource is deleted is cancelled.
 #pragma once
 
 #include <map>
@@ -13,9 +13,9 @@
 
 #include "common/kube/event_recorder.h"
 #include "operator/cluster/spec/job.h"
+#include "operator/controller/backup/restore_log.h"
 #include "operator/controller/job_nodes.h"
 #include "operator/controller/resource_reconciler.h"
-#include "operator/controller/restore_log.h"
 
 namespace dynamo::op {
 
@@ -47,12 +47,11 @@ class JobReconciler final : public ResourceReconciler {
   // `source`: what an earlier attempt of a first restore has read.
   NextPass BeginRestore(Subject* subject, const JobNodes& nodes, const std::optional<RestoreLog::Source>& source);
   NextPass ReportNoChoice(Subject* subject, const JobState& why);
-  NextPass ClaimRestore(Subject* subject, const JobNodes& nodes, const Job& job, const std::string& backup,
-                        bool claimed_first);
-  // Notes the run, and asks the nodes. `backup`: of a restore.
-  NextPass Launch(Subject* subject, const JobNodes& nodes, const std::string& backup);
-  // The backup that a restore is to use, or the state that the restore gets instead.
-  tl::expected<std::string, JobState> ChooseBackup(const Job& job, const JobNodes& nodes) const;
+  NextPass ClaimRestore(Subject* subject, const JobNodes& nodes, const Job& job, bool claimed_first);
+  // Notes the run, and asks the nodes. `point`: of a restore.
+  NextPass Launch(Subject* subject, const JobNodes& nodes, const RestorePoint& point);
+  // What a restore is to read, or the state that the restore gets instead.
+  tl::expected<RestorePoint, JobState> Choose(const Job& job, const JobNodes& nodes) const;
   NextPass AskNodes(Subject* subject, const JobNodes& nodes);
   NextPass Cancel(Subject* subject);
 

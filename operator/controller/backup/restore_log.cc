@@ -1,4 +1,4 @@
-#include "operator/controller/restore_log.h"
+#include "operator/controller/backup/restore_log.h"
 
 #include <fmt/format.h>
 
@@ -47,7 +47,8 @@ std::vector<kube::Object> EntriesLike(const kube::Object& log, const Job& job) {
 std::optional<RestoreLog::Source> FirstSourceIn(const kube::Object& log, const std::string& cluster_id) {
   const kube::Object first = EntryIn(kube::Find(log, std::string("data.") + kFirstRestoreKey));
   if (first.empty() || kube::StringAt(first, "clusterID") != cluster_id) return std::nullopt;
-  return RestoreLog::Source{kube::StringAt(first, "url"), kube::StringAt(first, "backup")};
+  return RestoreLog::Source{kube::StringAt(first, "url"), kube::StringAt(first, "backup"),
+                            kube::StringAt(first, "time")};
 }
 
 // It lives as long as the volumes.
@@ -113,7 +114,7 @@ kube::Answer<std::optional<RestoreLog::Source>> RestoreLog::FirstSource() {
   return FirstSourceIn(*log, kube::StringAt(cluster_, "status.clusterID"));
 }
 
-kube::Answer<void> RestoreLog::ClaimFirst(const Job& job, const std::string& backup) {
+kube::Answer<void> RestoreLog::ClaimFirst(const Job& job) {
   const auto log = Read();
   if (!log) return tl::unexpected(log.error());
   kube::Object data;
@@ -122,7 +123,8 @@ kube::Answer<void> RestoreLog::ClaimFirst(const Job& job, const std::string& bac
                                          {"clusterID", kube::StringAt(cluster_, "status.clusterID")},
                                          {"at", kube::Time(client_->clock()->Wall())},
                                          {"url", job.asks.url},
-                                         {"backup", backup}});
+                                         {"backup", job.ChosenBackup()},
+                                         {"time", job.ChosenTime()}});
   return Write(*log, std::move(data));
 }
 
