@@ -53,7 +53,7 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
       std::bind_front(&DynamodbApi::Describe, &apis_.dynamodb),
       std::bind_front(&DynamodbApi::AnswerConsole, &apis_.dynamodb), admin.sites, admin.usage,
       [this](std::string_view reports) { return apis_.env.rate_limits->Answer(reports, apis_.env.clock->Now()); },
-      admin.addresses, admin.setup, admin.auth});
+      admin.addresses, admin.setup, admin.auth, apis_.env.recovery});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   ApiLimits limits = apis_.env.limits;
   limits.object_bytes_max = limits.object_bytes_of_setting = kAdminBytesMax;

@@ -266,6 +266,10 @@ std::vector<Setting> BackupSettings() {
       Common("backup-s3-encryption", DYNAMO_FIELD(backups.s3_encryption),
              "Server-side encryption to request from S3: AES256, aws:kms, or the ARN of a KMS key; default: the "
              "setting of the S3 bucket"),
+      Advanced("backup-log-backlog-bytes", DYNAMO_FIELD(service.log_backlog_bytes),
+               "Disk space for changes of tables that wait for the log or a backup, above which the log gets a hole, "
+               "in bytes; "
+               "0: a tenth of the disk, and at most half of the free space"),
       Common("backup-bytes-per-second", DYNAMO_FIELD(service.backup_bytes_per_second),
              "Maximum rate at which each shard reads data for a backup or writes data for a restore, in bytes per "
              "second; 0: unlimited"),

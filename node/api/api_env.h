@@ -18,6 +18,7 @@
 namespace dynamo {
 
 class ClientAuth;
+class RecoveryHandler;
 class RequestStats;
 namespace usage {
 class LargeCalls;
@@ -52,6 +53,7 @@ struct ApiEnv {
   usage::RateLimits* rate_limits = nullptr;  // Needed with `meter`, as is `scope`.
   usage::LargeCalls* large_calls = nullptr;  // Likewise.
   bool enforces_throughput = false;          // Of tables.
+  RecoveryHandler* recovery = nullptr;       // Needed for the DynamoDB API and the admin API.
 };
 
 }  // namespace dynamo

@@ -126,6 +126,11 @@ class Storage : public StorageScanner {
   virtual bool refuses_writes() const = 0;
   // True while there is no space for new values. Deletes may still be accepted.
   virtual bool disk_full() const = 0;
+  struct Space {
+    uint64_t capacity_bytes = 0, usable_bytes = 0;  // The second until the disk counts as full.
+  };
+  // nullopt: unknown.
+  virtual std::optional<Space> space() const = 0;
 };
 
 }  // namespace dynamo

@@ -105,6 +105,19 @@ Status DecodeBackupBlock(std::string_view stored, google::protobuf::MessageLite*
   return {};
 }
 
+Result<std::vector<std::string_view>> SplitIntoBlocks(std::string_view stored) {
+  std::vector<std::string_view> blocks;
+  while (!stored.empty()) {
+    ByteReader in(stored);
+    in.Raw(kMagic.size() + 1);
+    const size_t size = kFrameBytes + in.U32();
+    if (size > stored.size()) return Fail(Errc::kCorrupt, "cut off");
+    blocks.push_back(stored.substr(0, size));
+    stored.remove_prefix(size);
+  }
+  return blocks;
+}
+
 BackupTreeWriter::BackupTreeWriter(std::string name, peer::BackupIndex earlier, BackupSizes sizes)
     : name_(std::move(name)), sizes_(sizes) {
   if (!ListsFit(earlier)) return;
@@ -266,6 +279,7 @@ void FilesInUse::Add(const peer::BackupManifest& manifest) {
     files.insert(tree.index());
     for (const peer::BackupPack& pack : tree.packs()) files.insert(pack.name());
   }
+  for (const peer::ChangesFile& file : manifest.cut().files()) files.insert(file.name());
 }
 
 std::vector<std::string> FilesToDelete(const std::vector<std::string>& files,

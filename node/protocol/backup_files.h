@@ -3,6 +3,7 @@
 //   folder                        a BackupFolder: whose backups these are
 //   running/ID                    a BackupRunning, while the backup ID is written
 //   packs/ID/PARTITION-N-X-1      BackupRecords, one block after another; X is random, drawn for each attempt
+//   packs/ID/changes-X-1          the same, with changes of tables
 //   indexes/ID/PARTITION-N-X      a BackupIndex
 //   manifests/ID                  a BackupManifest
 //
@@ -31,6 +32,9 @@ Bytes EncodeBackupBlock(const google::protobuf::MessageLite& message);
 // `stored` is exactly one block. kCorrupt: damaged, or no such message. kUnsupported: written by a newer release. The
 // messages do not name the file.
 Status DecodeBackupBlock(std::string_view stored, google::protobuf::MessageLite* message);
+
+// The blocks of a file that has no index. kCorrupt: the last one is cut off.
+Result<std::vector<std::string_view>> SplitIntoBlocks(std::string_view stored);
 
 struct BackupSizes {
   size_t pack_bytes = 16u << 20;   // Compressed.

@@ -2,6 +2,6 @@
 
 namespace dynamo {
 
-constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 11};
+constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 12};
 
 }  // namespace dynamo

@@ -34,9 +34,9 @@ inline constexpr uint8_t kRelease012Version = 3;
 // metadata, and have consistent bucket types, tables and sites. No release has the versions 4 to 8 as its newest.
 inline constexpr uint8_t kRelease020Version = 9;
 // Release 0.3.0 and later ones read format 9 of the topology, answer TypeCheck, GroupSteps and the messages of
-// journal.proto, read the cursors and the tables' revisions in a fence and the receipts that a step carries, and run a
-// transaction as one call. No release has version 10 as its newest.
-inline constexpr uint8_t kRelease030Version = 11;
+// journal.proto, read the cursors and the tables' revisions in a fence and the receipts that a step carries, run a
+// transaction as one call, and stamp, seal and copy changes. No release has version 10 or 11 as its newest.
+inline constexpr uint8_t kRelease030Version = 12;
 
 // Whether the topology has a bucket type that needs one of these versions.
 bool HasCrdts(const Topology& topology);

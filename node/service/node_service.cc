@@ -7,11 +7,14 @@
 #include "node/env/synced_write.h"
 #include "node/service/admin/node_admin.h"
 #include "node/service/backup/backups.h"
+#include "node/service/backup/changes_copier.h"
 #include "node/service/backup/restore.h"
 #include "node/service/journal/journal_recovery.h"
 #include "node/service/membership/membership.h"
 #include "node/service/membership/node_identity.h"
 #include "node/service/quorum/bucket_table.h"
+#include "node/service/recovery/log_keeper.h"
+#include "node/service/recovery/recovery.h"
 #include "node/service/shard/client_requests.h"
 #include "node/service/shard/shard.h"
 #include "node/service/sites/site_server.h"
@@ -48,12 +51,19 @@ struct NodeService::State {
     for (const auto& shard : shards) {
       api_servers.push_back(MakeApi(shard.get()));
       site_servers.push_back(std::make_unique<SiteServer>(&shard->sites(), &contacts));
+      recoveries.push_back(std::make_unique<Recovery>(&shard->values().tables()));
     }
-    Shard& first = *shards.front();
-    restore = std::make_unique<Restore>(&first.context(), &first.restores(), &admin, api_servers.front().get(),
-                                        RestoredSites(&first.sites(), &contacts));
+    restore = MakeRestore();
+    restore_for_log = MakeRestore();
+    log_keeper = std::make_unique<LogKeeper>(backups.node(), recoveries.front()->record(),
+                                             std::bind_front(&Restore::Run, restore_for_log.get()));
   }
 
+  std::unique_ptr<Restore> MakeRestore() {
+    Shard& first = *shards.front();
+    return std::make_unique<Restore>(&first.context(), &first.restores(), &admin, api_servers.front().get(),
+                                     RestoredSites(&first.sites(), &contacts));
+  }
   std::vector<std::unique_ptr<Shard>> MakeShards();
   std::unique_ptr<ClientRequests> MakeApi(Shard* shard);
   BackupNode PartsOfBackups();
@@ -87,9 +97,12 @@ struct NodeService::State {
   NodeAdmin admin;
   SiteContacts contacts{&shards.front()->sites(), &shards.front()->router()};
   std::vector<std::unique_ptr<SiteServer>> site_servers;
-  std::unique_ptr<Restore> restore;
+  std::unique_ptr<Restore> restore, restore_for_log;  // Each runs one restore at a time.
+  ChangesCopier copier{shards.front()->values().tables().calls(), &shards.front()->context().peer_handlers};
   BucketTable buckets;  // Used by shard 0 only.
   Backups backups;      // The same.
+  std::vector<std::unique_ptr<Recovery>> recoveries;
+  std::unique_ptr<LogKeeper> log_keeper;
   FailureLog bucket_failures{LogLevel::kWarn, "bucket_properties_not_stored"};
   std::unique_ptr<Membership> membership;
   std::unique_ptr<TopologyConsensus> topology_consensus;
@@ -123,7 +136,8 @@ BackupNode NodeService::State::PartsOfBackups() {
   Shard& first = *shards.front();
   BackupNode node{
       &first.context(), &first.peers(), {}, [this] { return buckets.Encode(); }, [this] { return admin.Reports(); }};
-  node.active_tables = [&first] { return first.values().tables().ActiveTables(); };
+  node.tables = &first.values().tables();
+  node.copier = &copier;
   for (const auto& shard : shards) node.sources.push_back(&shard->backup_source());
   return node;
 }
@@ -369,6 +383,8 @@ void NodeService::SetCacheShrunk(ShardIndex shard, bool shrunk) {
 SiteHandler& NodeService::sites() { return state_->contacts; }
 
 AdminHandler& NodeService::admin() { return state_->admin; }
+
+RecoveryHandler& NodeService::recovery(ShardIndex shard) { return *state_->recoveries[shard]; }
 
 BackupHandler& NodeService::backups() { return state_->backups; }
 

@@ -20,6 +20,7 @@
 
 namespace dynamo {
 
+class RecoveryHandler;
 class Shard;
 namespace table {
 class TableHandler;
@@ -42,6 +43,7 @@ class NodeService {
   RedisHandler& redis_requests(ShardIndex shard);
   ListingHandler& listings(ShardIndex shard);
   table::TableHandler& tables(ShardIndex shard);
+  RecoveryHandler& recovery(ShardIndex shard);
   // nullptr without MembershipConfig::redis_address.
   SlotMapSource slot_map(ShardIndex shard);
   // Call on the shard's thread before the node stops. Calls `done` once other nodes can lead its consistent partitions.

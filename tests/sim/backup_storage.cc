@@ -11,20 +11,25 @@ namespace {
 class SimBackupStorage : public BackupStorage {
  public:
   SimBackupStorage(SimWorld* world, ProcessId process, Scope* scope, SimBackupFolders* folders, const std::string& url)
-      : world_(world), process_(process), scope_(scope), folders_(folders), files_(&folders->SeenBy(process, url)) {}
+      : world_(world),
+        process_(process),
+        scope_(scope),
+        folders_(folders),
+        prefix_(url.ends_with("/log") ? "log/" : ""),
+        files_(&folders->SeenBy(process, url.substr(0, url.size() - prefix_.size()))) {}
 
   Async<Status> Put(std::string name, Bytes content) override {
     if (Status valid = CheckBackupFileName(name); !valid) co_return valid;
     if (Status there = co_await Travel(); !there) co_return there;
     if (folders_->full()) co_return Fail(Errc::kReadOnly, "the simulated storage of backups is full");
-    (*files_)[name] = std::move(content);
+    (*files_)[prefix_ + name] = std::move(content);
     co_return co_await Travel();
   }
 
   Async<Result<Bytes>> Get(std::string name, uint64_t offset, uint64_t bytes) override {
     if (Status valid = CheckBackupFileName(name); !valid) co_return Fail(std::move(valid.error()));
     if (Status there = co_await Travel(); !there) co_return Fail(std::move(there.error()));
-    const auto file = files_->find(name);
+    const auto file = files_->find(prefix_ + name);
     if (file == files_->end()) co_return Fail(Errc::kNotFound, "the simulated storage of backups has no " + name);
     Bytes content = file->second.substr(std::min<uint64_t>(offset, file->second.size()), bytes);
     if (Status back = co_await Travel(); !back) co_return Fail(std::move(back.error()));
@@ -36,7 +41,7 @@ class SimBackupStorage : public BackupStorage {
     if (Status there = co_await Travel(); !there) co_return Fail(std::move(there.error()));
     std::vector<std::string> names;
     for (const auto& [name, content] : *files_) {
-      if (name.starts_with(folder + "/")) names.push_back(name);
+      if (name.starts_with(prefix_ + folder + "/")) names.push_back(name.substr(prefix_.size()));
     }
     if (Status back = co_await Travel(); !back) co_return Fail(std::move(back.error()));
     co_return names;
@@ -45,7 +50,7 @@ class SimBackupStorage : public BackupStorage {
   Async<Status> Delete(std::string name) override {
     if (Status valid = CheckBackupFileName(name); !valid) co_return valid;
     if (Status there = co_await Travel(); !there) co_return there;
-    files_->erase(name);
+    files_->erase(prefix_ + name);
     co_return co_await Travel();
   }
 
@@ -64,6 +69,7 @@ class SimBackupStorage : public BackupStorage {
   ProcessId process_;
   Scope* scope_;
   SimBackupFolders* folders_;
+  std::string prefix_;  // The folder of a log lies within that of its URL.
   SimBackupFolders::Files* files_;
 };
 

@@ -40,6 +40,7 @@ class SimStorage : public Storage {
   }
   bool refuses_writes() const override { return disk_->refuses_writes(); }
   bool disk_full() const override { return disk_->full() || disk_->has_little_space(); }
+  std::optional<Space> space() const override { return std::nullopt; }
 
  private:
   class Bulk;

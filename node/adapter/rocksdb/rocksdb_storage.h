@@ -47,6 +47,11 @@ class RocksdbStorage final : public Storage {
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) override;
   bool refuses_writes() const override { return store_->health().refuses_writes(); }
   bool disk_full() const override { return store_->health().low_on_space(); }
+  std::optional<Space> space() const override {
+    const StoreSpace space = store_->SpaceOfDisk();
+    if (space.capacity_bytes == 0) return std::nullopt;
+    return Space{space.capacity_bytes, space.free_bytes - std::min(space.free_bytes, space.reserve_bytes)};
+  }
 
   // Writes everything queued since the last call as one batch, and passes pending syncs to the syncing thread.
   // Returns true if coroutines were resumed, which may queue more writes.

@@ -128,13 +128,18 @@ void RocksdbStore::FlushIfLarge(bool wait) {
   db_->Flush(options, families_).PermitUncheckedError();
 }
 
-StoreSpace RocksdbStore::Space() {
+StoreSpace RocksdbStore::SpaceOfDisk() {
   StoreSpace space;
   std::error_code silent;
   const std::filesystem::space_info disk = std::filesystem::space(settings_.directory, silent);
   if (!silent) space.capacity_bytes = disk.capacity;
   db_->GetEnv()->GetFreeSpace(db_->GetName(), &space.free_bytes).PermitUncheckedError();
   space.reserve_bytes = settings_.syncer.free_bytes_min;
+  return space;
+}
+
+StoreSpace RocksdbStore::Space() {
+  StoreSpace space = SpaceOfDisk();
   for (rocksdb::ColumnFamilyHandle* family : families_) {
     const FamilyFiles files = FamilyFiles::Of(db_.get(), family);
     space.data_bytes += files.table_bytes + files.blob_bytes;

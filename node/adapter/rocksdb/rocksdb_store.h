@@ -92,6 +92,8 @@ class RocksdbStore {
   // True while RocksDB blocks writes until a flush or a compaction has ended.
   bool HoldsWriters();
   StoreSpace Space();
+  // Only its first three figures, which need no list of the files.
+  StoreSpace SpaceOfDisk();
   // Flushes the write buffers if they hold more than half of one. A failure reaches StoreHealth.
   void FlushIfLarge(bool wait);
   RocksdbSyncer& syncer() { return *syncer_; }

@@ -5,7 +5,8 @@
 namespace dynamo::consistent {
 namespace {
 
-constexpr uint8_t kSlotFormat = 1;
+// Release 0.2.0 reads only the first. No clock starts before all members are upgraded.
+constexpr uint8_t kSlotFormat = 1, kSlotFormatWithTally = 2;
 
 }  // namespace
 
@@ -23,16 +24,21 @@ Acceptance Judge(const Ballot& promise, const Slot& held, const Slot& offered) {
 bool MayReap(const Slot& slot, Version tombstone) { return tombstone <= slot.head.settled; }
 
 void WriteSlot(const Slot& slot, ByteWriter& out) {
-  out.U8(kSlotFormat);
   const auto& [term, head] = slot;
+  const bool has_tally = head.tally != Tally();
+  out.U8(has_tally ? kSlotFormatWithTally : kSlotFormat);
   for (const uint64_t number : {term.round, term.boot, term.node.value}) out.Varint(number);
   for (const uint64_t number : {head.number, head.settled, head.previous, head.last}) out.Varint(number);
+  if (!has_tally) return;
+  for (const uint64_t number : {head.tally.clock, head.tally.logged_bytes}) out.Varint(number);
 }
 
 Slot ReadSlot(ByteReader& in) {
-  if (in.U8() != kSlotFormat) in.Invalidate();
+  const uint8_t format = in.U8();
+  if (format != kSlotFormat && format != kSlotFormatWithTally) in.Invalidate();
   const Ballot term{in.Varint(), in.Varint(), NodeId{in.Varint()}};
-  const StepHead head{in.Varint(), in.Varint(), in.Varint(), in.Varint()};
+  StepHead head{in.Varint(), in.Varint(), in.Varint(), in.Varint()};
+  if (format == kSlotFormatWithTally) head.tally = {in.Varint(), in.Varint()};
   if (head.settled > head.previous || head.previous > head.last || head.last > kCounterMax / 2) in.Invalidate();
   return {term, head};
 }

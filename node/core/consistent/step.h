@@ -27,11 +27,22 @@ struct KeyName {
   friend auto operator<=>(const KeyName&, const KeyName&) = default;
 };
 
+// Of a hybrid logical clock, in microseconds since 1970. 0: none. No rule of Paxos depends on a stamp.
+using Stamp = uint64_t;
+
+// What procedures count, and each step decides, without an object to store (docs/dev/recovery.md).
+struct Tally {
+  Stamp clock = 0;            // No change has a higher stamp. 0: the clock has not started.
+  uint64_t logged_bytes = 0;  // Of all changes that were kept for readers. Only differences have a meaning.
+  friend bool operator==(const Tally&, const Tally&) = default;
+};
+
 struct StepHead {
   uint64_t number = 0;
   Version settled = 0;   // The last version before the previous step. The stores of a majority have all up to it.
   Version previous = 0;  // The last version of the previous step.
   Version last = 0;      // The last version of this step.
+  Tally tally = {};      // After this step.
   friend bool operator==(const StepHead&, const StepHead&) = default;
 };
 

@@ -7,7 +7,7 @@
 namespace dynamo::consistent {
 
 Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page) const {
-  View view(&names, &objects_, last_version_ + 1, inputs_.now, page);
+  View view(&names, &objects_, last_version_ + 1, inputs_.now, page, tally_, inputs_.median_time);
   return procedure(&view);
 }
 
@@ -23,7 +23,7 @@ std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& rece
   if (std::optional<Reply> earlier = receipt.Find(id.number)) return earlier;
   if (receipt.IsFullFor(id)) return std::nullopt;
 
-  View view(&names, &objects_, ++last_version_, inputs_.now, page);
+  View view(&names, &objects_, ++last_version_, inputs_.now, page, tally_, inputs_.median_time);
   Reply reply = procedure(&view);
   DYNAMO_CHECK(view.version() >= last_version_);  // Rule 8.
   last_version_ = view.version();
@@ -58,6 +58,7 @@ Status StepBuilder::Keep(View* view, size_t reply_bytes) {
                     bytes + reply_bytes, kCallBytesMax));
   }
   bytes_ += bytes;
+  tally_ = view->tally();
   auto next = encoded.begin();
   for (auto& [name, object] : writes) {
     objects_[name] = std::move(object);

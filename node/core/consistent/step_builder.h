@@ -20,10 +20,12 @@ class StepBuilder {
     WallMicros now = 0;
     bool has_space = true;  // False: changes can only delete.
     PartitionId partition = 0;
+    Tally tally = {};  // Of the step before.
+    WallMicros median_time = 0;
   };
   // `objects`: the current state of all keys and receipts that the calls name.
   StepBuilder(Objects objects, const Inputs& inputs)
-      : objects_(std::move(objects)), inputs_(inputs), last_version_(inputs.last_version) {}
+      : objects_(std::move(objects)), inputs_(inputs), last_version_(inputs.last_version), tally_(inputs.tally) {}
 
   // The procedure's writes are dropped.
   Reply Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page = nullptr) const;
@@ -35,6 +37,7 @@ class StepBuilder {
                               const Procedure& procedure, const Page* page = nullptr);
 
   Version last_version() const { return last_version_; }
+  const Tally& tally() const { return tally_; }
   bool has_changes() const { return last_version_ != inputs_.last_version; }
   // An upper bound for the size of the objects that the changes have written.
   size_t bytes() const { return bytes_; }
@@ -49,6 +52,7 @@ class StepBuilder {
   Objects objects_;
   Inputs inputs_;
   Version last_version_;
+  Tally tally_;
   std::map<KeyName, Bytes> written_;
   std::map<KeyName, Receipt> receipts_;
   size_t bytes_ = 0;

@@ -31,8 +31,14 @@ class View {
  public:
   // The pointers outlive the view, and `objects` has all names.
   View(const std::vector<KeyName>* names, const Objects* objects, Version version, WallMicros now,
-       const Page* page = nullptr)
-      : names_(names), objects_(objects), page_(page), version_(version), now_(now) {}
+       const Page* page = nullptr, Tally tally = {}, WallMicros median_time = 0)
+      : names_(names),
+        objects_(objects),
+        page_(page),
+        version_(version),
+        now_(now),
+        median_time_(median_time),
+        tally_(tally) {}
 
   const std::vector<KeyName>& names() const { return *names_; }
   // The leader's clock. No guarantee depends on it.
@@ -62,6 +68,16 @@ class View {
   // Precedes the writes. All later changes of the group get higher versions, too.
   void RaiseVersion(Version least) { version_ = std::max(version_, least); }
 
+  // The time of most members. 0: the leader knows too few of their clocks.
+  WallMicros median_time() const { return median_time_; }
+  // After all earlier changes, and after this call so far.
+  const Tally& tally() const { return tally_; }
+  // Starts the clock unless `least` is 0.
+  void RaiseClock(Stamp least) { tally_.clock = std::max(tally_.clock, least); }
+  // Higher than all earlier stamps of the group. 0: the clock has not started.
+  Stamp NextStamp() { return tally_.clock == 0 ? 0 : tally_.clock = std::max(tally_.clock + 1, median_time_); }
+  void CountLogged(size_t bytes) { tally_.logged_bytes += bytes; }
+
   bool has_writes() const { return !writes_.empty(); }
   Objects TakeWrites() { return std::exchange(writes_, {}); }
 
@@ -70,7 +86,8 @@ class View {
   const Objects* objects_;
   const Page* page_;
   Version version_;
-  WallMicros now_;
+  WallMicros now_, median_time_;
+  Tally tally_;
   Objects writes_;
   bool uses_reserve_ = false;
 };

@@ -32,13 +32,16 @@ enum class Verb : uint8_t {
   kAdvance,
   kUnpark,
   kWriteTogether,
-  kReadTogether
+  kReadTogether,
+  kSeal,
+  kSwapRecord
 };
 
 // After such a verb follow the caller's revision and schema, and the call's first key is the fence. The call fails with
 // kConflict if the revision is below the fence.
 constexpr bool IsFenced(Verb verb) {
-  return verb <= Verb::kSweep || verb == Verb::kGetVersion || verb >= Verb::kWriteTogether;
+  return verb <= Verb::kSweep || verb == Verb::kGetVersion || verb == Verb::kWriteTogether ||
+         verb == Verb::kReadTogether;
 }
 
 struct Done {
@@ -61,8 +64,11 @@ struct Written {
   Item attributes = {};  // Those that were asked for.
   uint32_t units = 0;
   std::vector<IndexUnits> indexes = {};
+  std::optional<Stamp> prepared = {};  // Of the lock.
 
-  static auto Fields(auto& self) { return std::tie(self.outcome, self.attributes, self.units, self.indexes); }
+  static auto Fields(auto& self) {
+    return std::tie(self.outcome, self.attributes, self.units, self.indexes, self.prepared);
+  }
 };
 
 struct PartOf {
@@ -72,11 +78,19 @@ struct PartOf {
   static auto Fields(auto& self) { return std::tie(self.transaction, self.waits); }
 };
 
+// A logged change, which a restore applies to another table.
+struct Replayed {
+  Stamp stamp = 0;
+  bool deletes = false;
+
+  static auto Fields(auto& self) { return std::tie(self.stamp, self.deletes); }
+};
+
 struct WriteItem {
   static constexpr Verb kVerb = Verb::kWrite;
   using Reply = Written;
-  // kRestore puts the item if its key was never written. kExpire deletes the item if it has expired both at
-  // `expired_by` and by the leader's clock. kCheck only tests the condition.
+  // kRestore writes the item unless its key was written with the same stamp or a higher one (rule R12). kExpire deletes
+  // the item if it has expired both at `expired_by` and by the leader's clock. kCheck only tests the condition.
   enum class Kind : uint8_t { kPut, kUpdate, kDelete, kRestore, kExpire, kCheck };
   enum class Returns : uint8_t { kNone, kAllOld, kUpdatedOld, kAllNew, kUpdatedNew };
 
@@ -86,13 +100,14 @@ struct WriteItem {
   Returns returns = Returns::kNone;
   bool returns_on_failure = false;  // A failed condition returns the item.
   WallMicros expired_by = 0;
-  std::optional<PartOf> part_of = {};  // The write is only prepared, and the item is locked until a Finish.
+  std::optional<PartOf> part_of = {};     // The write is only prepared, and the item is locked until a Finish.
+  std::optional<Replayed> replayed = {};  // Of a kRestore. An item of a snapshot has the stamp 0.
 
   bool may_return() const { return returns != Returns::kNone || returns_on_failure; }
 
   static auto Fields(auto& self) {
     return std::tie(self.kind, self.item, self.condition, self.update, self.returns, self.returns_on_failure,
-                    self.expired_by, self.part_of);
+                    self.expired_by, self.part_of, self.replayed);
   }
 };
 
@@ -231,13 +246,22 @@ struct RaiseFence {
   static auto Fields(auto& self) { return std::tie(self.revision, self.tables); }
 };
 
+// A change as the log and backups keep it.
+struct Logged {
+  Stamp stamp = 0;
+  Bytes bucket, key;  // Of an item or of a definition.
+
+  static auto Fields(auto& self) { return std::tie(self.stamp, self.bucket, self.key); }
+};
+
 // What one change of an item changes in global indexes and in the stream. The relay needs no definition to deliver it.
 struct FeedEntry {
   Item item;  // The attributes that the changes project.
   std::vector<IndexChange> changes;
-  Bytes key = {};  // In the feed; only set in a Deliver.
+  Bytes key = {};                     // In the feed; only set in a Deliver.
+  std::optional<Logged> logged = {};  // Then `item` is the whole item or definition, and empty for a deletion.
 
-  static auto Fields(auto& self) { return std::tie(self.item, self.changes, self.key); }
+  static auto Fields(auto& self) { return std::tie(self.item, self.changes, self.key, self.logged); }
 };
 
 // Applies the entries that follow the mark, which is the call's key.
@@ -280,6 +304,39 @@ struct Unpark {
   static auto Fields(auto& self) { return std::tie(self.target, self.delivered); }
 };
 
+// The end of the entries up to a version.
+struct FeedMark {
+  consistent::Version version = 0;
+  uint64_t logged_bytes = 0;  // As in consistent::Tally.
+
+  static auto Fields(auto& self) { return std::tie(self.version, self.logged_bytes); }
+};
+
+struct Sealed {
+  std::optional<FeedMark> cursor;  // nullopt: the partition does not have the reader.
+  FeedMark end;
+  Stamp clock = 0;
+  Stamp closed = 0;  // No entry after `end` has this stamp or a lower one.
+
+  static auto Fields(auto& self) { return std::tie(self.cursor, self.end, self.clock, self.closed); }
+};
+
+// Its key is the fence. Raises the partition's clock to the time and to `least`, and serves one reader (rule R6).
+struct Seal {
+  static constexpr Verb kVerb = Verb::kSeal;
+  using Reply = Sealed;
+  // kBegin adds the reader at the end of the feed, unless it is there.
+  enum class Action : uint8_t { kRenew, kBegin, kEnd };
+
+  Stamp least = 0;
+  uint64_t reader = 0;  // 0: none.
+  Action action = Action::kRenew;
+  WallMicros lease_us = 0;
+  std::optional<FeedMark> passed = {};  // The reader no longer needs the entries up to there.
+
+  static auto Fields(auto& self) { return std::tie(self.least, self.reader, self.action, self.lease_us, self.passed); }
+};
+
 // ---- Transactions
 
 // That of a cancelled transaction is deleted. If it has a turn and is no claim, it only loses its attempt (rule 23).
@@ -291,11 +348,12 @@ struct TransactionStatus {
   std::optional<uint32_t> home = {};
   // A later request with the token gets a higher turn from the claim.
   std::optional<consistent::Version> turn = {};
+  std::optional<Stamp> stamp = {};  // Of the commit (rule R2).
 
   bool answers_for_token() const { return request_hash != 0 && (committed || turn); }
 
   static auto Fields(auto& self) {
-    return std::tie(self.attempt, self.request_hash, self.committed, self.home, self.turn);
+    return std::tie(self.attempt, self.request_hash, self.committed, self.home, self.turn, self.stamp);
   }
 };
 
@@ -308,15 +366,24 @@ struct Begin : TransactionStatus {
 
 enum class Decision : uint8_t { kPending, kCommitted, kCancelled };
 
+// A decision in the two low bits, and the stamp of a commit above them. Release 0.2.0 reads one without a stamp.
+enum class Decided : uint64_t {};
+constexpr Decided DecidedAs(Decision decision, Stamp stamp = 0) {
+  return Decided{stamp << 2 | static_cast<uint64_t>(decision)};
+}
+constexpr Decision DecisionOf(Decided decided) { return static_cast<Decision>(static_cast<uint64_t>(decided) & 3); }
+constexpr Stamp StampOf(Decided decided) { return static_cast<uint64_t>(decided) >> 2; }
+
 // Its key is the status. Decides a pending transaction, and returns the decision that holds.
 struct Decide {
   static constexpr Verb kVerb = Verb::kDecide;
-  using Reply = Decision;
+  using Reply = Decided;
 
   uint64_t attempt = 0;
   Decision wanted = Decision::kPending;
+  std::optional<Stamp> stamp = {};  // Of a commit.
 
-  static auto Fields(auto& self) { return std::tie(self.attempt, self.wanted); }
+  static auto Fields(auto& self) { return std::tie(self.attempt, self.wanted, self.stamp); }
 };
 
 // Applies or drops a prepared write, and removes its lock. Its keys are the fence and the prepared write.
@@ -326,8 +393,9 @@ struct Finish {
 
   uint64_t attempt = 0, item = 0;
   bool applies = false;
+  std::optional<Stamp> stamp = {};  // Of the commit.
 
-  static auto Fields(auto& self) { return std::tie(self.attempt, self.item, self.applies); }
+  static auto Fields(auto& self) { return std::tie(self.attempt, self.item, self.applies, self.stamp); }
 };
 
 // Of the stored items of the next two calls, which fail with kTooLarge above it.
@@ -436,7 +504,8 @@ struct CatalogHead {
   static auto Fields(auto& self) { return std::tie(self.tables, self.changes); }
 };
 
-// Replaces a definition, and adds the tasks that the difference needs. Its keys are the head and the definition.
+// Replaces a definition, and adds the tasks that the difference needs. Its keys are the head, the definition and the
+// fence.
 // kConflict: the definition has another version. kTooLarge: there are too many tables.
 struct SwapDefinition {
   static constexpr Verb kVerb = Verb::kSwap;
@@ -447,6 +516,17 @@ struct SwapDefinition {
   std::optional<Done> begins_changes = {};  // The head lists the changes from now on.
 
   static auto Fields(auto& self) { return std::tie(self.expected, self.next, self.begins_changes); }
+};
+
+// Replaces the value of its key, and returns the new version. kConflict: the key has another version.
+struct SwapRecord {
+  static constexpr Verb kVerb = Verb::kSwapRecord;
+  using Reply = consistent::Version;
+
+  consistent::Version expected = 0;
+  Bytes value;
+
+  static auto Fields(auto& self) { return std::tie(self.expected, self.value); }
 };
 
 // Replaces or deletes the task that is the call's key, unless that task has ended.

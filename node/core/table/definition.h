@@ -9,12 +9,17 @@
 #include <vector>
 
 #include "common/base/time.h"
+#include "node/core/consistent/step.h"
 #include "node/core/table/item/value.h"
 
 namespace dynamo::table {
 
 // A version of the catalog's group.
 using Revision = uint64_t;
+
+using consistent::Stamp;
+// A struct leaves out a stamp that is 0, so that release 0.2.0 reads it.
+inline std::optional<Stamp> UnlessZero(Stamp stamp) { return stamp == 0 ? std::nullopt : std::optional(stamp); }
 
 // Of tables and indexes.
 inline bool HasOnlyNameCharacters(std::string_view name) {
@@ -91,6 +96,7 @@ struct Schema {
   std::vector<Index> indexes = {};
   std::string ttl_attribute = {};  // Empty: items do not expire.
   std::optional<Stream> stream = {};
+  std::optional<Stamp> created = {};  // When the table became active. No client's write has a lower stamp (rule R4).
 
   // Of the table and of its indexes, each once.
   std::vector<KeyAttribute> KeyAttributes() const {
@@ -107,7 +113,19 @@ struct Schema {
     const auto found = std::ranges::find(indexes, wanted, &Index::id);
     return found == indexes.end() ? nullptr : &*found;
   }
-  static auto Fields(auto& self) { return std::tie(self.id, self.key, self.indexes, self.ttl_attribute, self.stream); }
+  static auto Fields(auto& self) {
+    return std::tie(self.id, self.key, self.indexes, self.ttl_attribute, self.stream, self.created);
+  }
+};
+
+// From where the cluster itself fills a table.
+struct Restoring {
+  std::string url;
+  uint64_t source_id = 0;
+  WallMicros time_us = 0;  // Or the pin.
+  std::string pin = {};
+
+  static auto Fields(auto& self) { return std::tie(self.url, self.source_id, self.time_us, self.pin); }
 };
 
 struct Definition {
@@ -120,6 +138,7 @@ struct Definition {
   uint64_t restored_by = 0;    // The id of the restore that has created the table.
   uint64_t restored_from = 0;  // A hash of the backup and of the table in it.
   std::string latest_stream_label = {};
+  std::optional<Restoring> restoring = {};  // Counts only while the table is kCreating.
 
   // No task for the table is left.
   bool settled() const {
@@ -129,7 +148,7 @@ struct Definition {
   }
   static auto Fields(auto& self) {
     return std::tie(self.name, self.schema, self.state, self.ttl_changing_since, self.created_us, self.settings,
-                    self.restored_by, self.restored_from, self.latest_stream_label);
+                    self.restored_by, self.restored_from, self.latest_stream_label, self.restoring);
   }
 };
 

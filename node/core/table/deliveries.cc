@@ -1,6 +1,7 @@
 #include "node/core/table/deliveries.h"
 
 #include "node/core/table/item/codec.h"
+#include "node/core/table/item_change.h"
 
 namespace dynamo::table {
 namespace {
@@ -34,6 +35,7 @@ Result<Deliveries> NextDeliveries(std::span<const Record> records, FeedPlace fro
     const Bytes& key = records[at.record].key;
     Result<FeedEntry> entry = Decode<FeedEntry>(records[at.record].value);
     if (!entry) return Fail(std::move(entry.error()));
+    if (entry->logged && !entry->changes.empty()) entry->item = NeededBy(entry->changes, entry->item);
     std::map<uint32_t, FeedEntry> parts;
     for (; at.change < entry->changes.size(); ++at.change) {
       IndexChange& change = entry->changes[at.change];

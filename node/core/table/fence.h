@@ -19,6 +19,14 @@ struct TableRevision {
   static auto Fields(auto& self) { return std::tie(self.table, self.revision, self.raised_us); }
 };
 
+// What the cursor of a log or of a backup has besides its key (seals.h).
+struct FeedLease {
+  uint64_t logged_bytes = 0;  // The partition's count at the cursor.
+  WallMicros until_us = 0;    // Without a seal until then, the reader is dropped.
+
+  static auto Fields(auto& self) { return std::tie(self.logged_bytes, self.until_us); }
+};
+
 // Has the feed up to this key.
 struct FeedCursor {
   // Each change up to its cursor is delivered or parked.
@@ -26,8 +34,9 @@ struct FeedCursor {
 
   uint64_t reader = kRelay;
   Bytes through;
+  std::optional<FeedLease> lease = {};  // Of all readers but the relay.
 
-  static auto Fields(auto& self) { return std::tie(self.reader, self.through); }
+  static auto Fields(auto& self) { return std::tie(self.reader, self.through, self.lease); }
 };
 
 // A target partition that gets its changes from a queue, and not from the feed.
@@ -64,6 +73,10 @@ struct Fence {
 
   // Empty: the reader has none.
   Bytes CursorOf(uint64_t reader) const;
+  // Whether a reader needs each change, and not only those of indexes and streams.
+  bool Logs() const {
+    return std::ranges::any_of(cursors, [](const FeedCursor& cursor) { return cursor.lease.has_value(); });
+  }
   // A cursor never goes back.
   void MoveCursor(const FeedCursor& moved);
   // The entries of the feed up to this key are gone (rule F7). Empty: there is no floor.

@@ -1,5 +1,7 @@
 #include "node/core/table/layout.h"
 
+#include <map>
+
 #include "common/base/prefix.h"
 #include "node/core/table/item/codec.h"
 #include "node/core/table/key_values.h"
@@ -124,6 +126,19 @@ KeyName Layout::InCatalog(std::string_view kind, std::string_view name) const {
   KeyName entry = InPartition(BucketKind::kCatalog, kCatalogPartition, {});
   entry.key.append(kind).append(name);
   return entry;
+}
+
+Result<Item> KeyAttributesOf(const KeySchema& schema, std::string_view key) {
+  key.remove_prefix(std::min<size_t>(key.size(), kPrefixBits / 8));
+  std::map<std::string_view, OwnedValue> values;
+  for (const KeyAttribute& attribute : schema) {
+    std::optional<OwnedValue> value = TakeKeyValue(attribute.type, &key);
+    if (!value) return Fail(MalformedRecord());
+    values[attribute.name] = *std::move(value);
+  }
+  Item item;
+  for (const auto& [name, value] : values) AppendElement(Type::kMap, {name, value}, &item);
+  return item;
 }
 
 Bytes EncodeStoredItem(std::string_view item, uint64_t expiry_seconds) {

@@ -105,6 +105,11 @@ class Layout {
   KeyName CatalogHead() const { return InCatalog("head", ""); }
   KeyName DefinitionOf(std::string_view table) const { return InCatalog("name/", table); }
   KeyName NameOfId(uint64_t table_id) const { return InCatalog("id/", std::to_string(table_id)); }
+  // Has the name of a table that the cluster is restoring. Without an id: the prefix of all such keys.
+  KeyName RestoreOf(std::optional<uint64_t> table_id) const {
+    return InCatalog("restore/", table_id ? std::to_string(*table_id) : "");
+  }
+  KeyName StateOfLog() const { return InCatalog("log", ""); }
   KeyName TaskOf(Revision revision, uint64_t count) const {
     return InPartition(BucketKind::kTasks, kCatalogPartition, {revision, count});
   }
@@ -115,6 +120,9 @@ class Layout {
 
   uint32_t partitions_;
 };
+
+// The attributes from which Layout::NameOf has made the key of an item, in a table with this key. kCorrupt: malformed.
+Result<Item> KeyAttributesOf(const KeySchema& schema, std::string_view key);
 
 // The value of an item's object, or of an index entry: a version byte, the expiry, the size, then the attributes.
 struct StoredItem {

@@ -7,73 +7,23 @@
 #include "node/core/table/expression/document.h"
 #include "node/core/table/expression/evaluate.h"
 #include "node/core/table/item/codec.h"
-#include "node/core/table/item/number.h"
+#include "node/core/table/item_change.h"
+#include "node/core/table/seals.h"
 #include "node/core/table/tasks.h"
 
 namespace dynamo::table {
 namespace {
 
-constexpr uint64_t kMicrosOfSecond = 1'000'000;
 // For so long, a pending transaction keeps its token from another request.
 constexpr WallMicros kPendingMicros = 5 * kMicrosOfSecond;
 
 // Full disks take the stream record of a deletion up to this size.
 constexpr size_t kSmallRecordBytes = 4096;
 
-// All that a write stores. A transaction keeps it until its decision.
-struct ItemChange {
-  Bytes bucket, key;
-  Item item;  // Empty: it is deleted.
-  uint64_t expiry_seconds = 0;
-  std::vector<IndexChange> local = {}, relayed = {};
-
-  static auto Fields(auto& self) {
-    return std::tie(self.bucket, self.key, self.item, self.expiry_seconds, self.local, self.relayed);
-  }
-};
-
 struct PlannedWrite {
   Written written;
   std::optional<ItemChange> change = {};  // nullopt: the item stays as it is.
 };
-
-// An upper bound for the values that the change writes: the item, its local entries, and the entry of the feed.
-size_t BytesOf(const ItemChange& change) {
-  const size_t copies = static_cast<size_t>(std::ranges::count(change.local, false, &IndexChange::deletes));
-  return Encode(change).size() + (copies + (change.relayed.empty() ? 0 : 1)) * change.item.size();
-}
-
-// DynamoDB ignores a time that is more than five years past. A time in milliseconds lies beyond the year 9999.
-uint64_t ExpiryOf(const Schema& schema, std::string_view item, WallMicros now) {
-  constexpr uint64_t kFiveYears = 1826 * 86'400, kYear10000 = 253'402'300'800;
-  const std::optional<Value> value =
-      schema.ttl_attribute.empty() ? std::nullopt : AttributeOf(item, schema.ttl_attribute);
-  const uint64_t seconds = value && value->type == Type::kNumber ? RoundedUp(value->payload).value_or(0) : 0;
-  return seconds < kYear10000 && seconds + kFiveYears >= now / kMicrosOfSecond ? seconds : 0;
-}
-
-Item Returned(const WriteItem& write, std::string_view before, std::string_view after) {
-  using Returns = WriteItem::Returns;
-  if (write.returns == Returns::kNone) return {};
-  const std::string_view item = write.returns >= Returns::kAllNew ? after : before;
-  if (write.returns == Returns::kAllOld || write.returns == Returns::kAllNew) return Item(item);
-  // A removed element of a list leaves its place to the next one.
-  std::vector<Path> targets = write.update.Targets();
-  std::ranges::sort(targets);
-  return Project(item, targets);
-}
-
-// The attributes that any index names, so that a wide item is searched once and not for each index.
-std::vector<Path> IndexedPaths(const Schema& schema) {
-  if (schema.indexes.empty()) return {};
-  Index all;
-  all.projects_all = false;
-  for (const Index& index : schema.indexes) {
-    all.key.insert(all.key.end(), index.key.begin(), index.key.end());
-    all.included.insert(all.included.end(), index.included.begin(), index.included.end());
-  }
-  return ProjectedPaths(schema, all);
-}
 
 Error TooLargeForOneCall() { return {Errc::kTooLarge, "the items are too large for one call"}; }
 
@@ -106,6 +56,8 @@ class ProcedureRun {
       case Verb::kUnpark: return Run<Unpark>(1, /*needs_page=*/true);
       case Verb::kWriteTogether: return Run<WriteTogether>(2);
       case Verb::kReadTogether: return Run<ReadTogether>(2);
+      case Verb::kSeal: return Run<Seal>(1);
+      case Verb::kSwapRecord: return Run<SwapRecord>(1);
     }
     return Fail(MalformedRecord());
   }
@@ -115,7 +67,7 @@ class ProcedureRun {
   consistent::Reply Run(size_t keys, bool needs_page = false) {
     if (view_->names().size() < keys || (needs_page && view_->page() == nullptr)) return Fail(MalformedRecord());
     const bool has_fence = IsFenced(Call::kVerb) || Call::kVerb == Verb::kRaiseFence || Call::kVerb == Verb::kFinish ||
-                           Call::kVerb >= Verb::kAdvance;
+                           (Call::kVerb >= Verb::kAdvance && Call::kVerb <= Verb::kSeal);
     if (has_fence && !ReadAt(0, &fence_)) return Fail(MalformedRecord());
     if (IsFenced(Call::kVerb) && !PassesFence())
       return Fail(Errc::kConflict, "the table's definition may have changed");
@@ -148,6 +100,7 @@ class ProcedureRun {
   bool PassesFence() {
     const Revision revision = in_.Varint();
     ReadField(in_, &schema_);
+    view_->RaiseClock(schema_.created.value_or(0));  // Rule R4.
     return revision >= fenced();
   }
 
@@ -158,17 +111,31 @@ class ProcedureRun {
   Result<Written> Serve(WriteItem write) {
     if (IsLocked(write)) return Written{Written::Outcome::kLocked};
     const std::optional<PartOf> part_of = write.part_of;
+    const std::optional<Stamp> restored =
+        write.kind == WriteItem::Kind::kRestore ? std::optional(RestoredStampOf(write)) : std::nullopt;
     Result<PlannedWrite> planned = Plan(std::move(write), 1);
     if (!planned) return Fail(std::move(planned.error()));
     auto& [written, change] = *planned;
     if (written.outcome != Written::Outcome::kDone) return std::move(written);
     if (Status locked = part_of ? Prepare(part_of->transaction, change) : Status(); !locked)
       return Fail(std::move(locked.error()));
-    if (part_of || !change) return std::move(written);
-    const auto is_small = [](const IndexChange& relayed) { return relayed.record.size() <= kSmallRecordBytes; };
-    if (change->item.empty() && std::ranges::all_of(change->relayed, is_small)) view_->UseReserve();
-    Store(*std::move(change));
+    if (part_of) written.prepared = fence_.locks.back().stamp;
+    if (change && !part_of) {
+      const auto is_small = [](const IndexChange& relayed) { return relayed.record.size() <= kSmallRecordBytes; };
+      if (change->item.empty() && std::ranges::all_of(change->relayed, is_small)) view_->UseReserve();
+      Store(*std::move(change), view_->NextStamp());
+    }
+    if (restored) KeepInItem(*restored);
     return std::move(written);
+  }
+
+  static Stamp RestoredStampOf(const WriteItem& write) { return write.replayed ? write.replayed->stamp : 0; }
+
+  // Rule R12: also an item that was equal or absent remembers the stamp.
+  void KeepInItem(Stamp stamp) {
+    Content item;
+    item.value = ValueAt(1);
+    item.value.empty() ? view_->PutTombstone(1, stamp) : view_->Put(1, std::move(item), stamp);
   }
 
   // `key`: the item's place in the call.
@@ -189,7 +156,7 @@ class ProcedureRun {
     if (write.kind == Kind::kCheck) next = Item(old->item);
     if (write.kind == Kind::kPut || write.kind == Kind::kRestore) next = std::move(write.item);
     if (!next) return Fail(std::move(next.error()));
-    if (old->item.empty() && write.update.OnlyRemoves()) next->clear();
+    if ((old->item.empty() && write.update.OnlyRemoves()) || (write.replayed && write.replayed->deletes)) next->clear();
 
     const std::vector<Path> indexed = IndexedPaths(schema_);
     const Item old_indexed = Project(old->item, indexed), new_indexed = Project(*next, indexed);
@@ -215,7 +182,10 @@ class ProcedureRun {
   }
 
   Result<bool> IsAllowed(const WriteItem& write, const StoredItem& old) {
-    if (write.kind == WriteItem::Kind::kRestore) return view_->Get(1).never_written();
+    if (write.kind == WriteItem::Kind::kRestore) {
+      const std::vector<Sibling>& there = view_->Get(1).siblings;
+      return there.empty() || there.front().last_modified_us < RestoredStampOf(write);
+    }
     if (write.kind != WriteItem::Kind::kExpire) return Holds(write.condition, old.item);
     // Rule 9.
     const uint64_t expiry = ExpiryOf(schema_, old.item, view_->now());
@@ -272,10 +242,11 @@ class ProcedureRun {
     return {};
   }
 
-  void Store(ItemChange change) {
+  void Store(ItemChange change, Stamp stamp) {
     Apply(change.local, change.item);
-    Append(std::move(change.relayed), change.item);
     KeyName name{std::move(change.bucket), std::move(change.key)};
+    fence_.Logs() ? Log(name, change.item, stamp, std::move(change.relayed))
+                  : Append(std::move(change.relayed), change.item);
     if (!change.item.empty()) return view_->Put(std::move(name), EncodeStoredItem(change.item, change.expiry_seconds));
     view_->PutTombstone(std::move(name));
   }
@@ -295,16 +266,25 @@ class ProcedureRun {
 
   void Append(std::vector<IndexChange> changes, std::string_view item) {
     if (changes.empty()) return;
-    std::vector<Path> needed;
-    bool needs_all = false;
-    for (const IndexChange& change : changes) {
-      needs_all |= !change.deletes && change.record.empty() && change.projection.empty();
-      needed.insert(needed.end(), change.projection.begin(), change.projection.end());
-    }
-    std::ranges::sort(needed);
+    Item needed = NeededBy(changes, item);
+    AppendEntry(Encode(FeedEntry{std::move(needed), std::move(changes)}));
+  }
+
+  // As Append, with all of the change. A transaction that was prepared before the clocks began has no stamp, and must
+  // still win against the snapshot.
+  void Log(const KeyName& name, std::string_view value, Stamp stamp, std::vector<IndexChange> relayed = {}) {
+    Bytes entry = Encode(
+        FeedEntry{Item(value), std::move(relayed), {}, Logged{std::max<Stamp>(stamp, 1), name.bucket, name.key}});
+    view_->CountLogged(entry.size());
+    AppendEntry(std::move(entry));
+    if (DropFailedReaders(*view_, surroundings_->backlog_max, &fence_))
+      view_->Put(layout_.Fence(partition()), Encode(fence_));
+    surroundings_->backlog = BacklogOf(fence_, view_->tally());
+  }
+
+  void AppendEntry(Bytes entry) {
     surroundings_->added_to_feed = true;
-    view_->Put(layout_.FeedEntry(partition(), view_->version(), appended_++),
-               Encode(FeedEntry{needs_all ? Item(item) : Project(item, needed), std::move(changes)}));
+    view_->Put(layout_.FeedEntry(partition(), view_->version(), appended_++), std::move(entry));
   }
 
   Result<Got> Serve(const GetItem& get, size_t key = 1) const {
@@ -359,6 +339,7 @@ class ProcedureRun {
     Lock lock = LockOf(transaction, view_->names()[1]);
     lock.fence = fenced();
     lock.shared = !change;
+    lock.stamp = UnlessZero(view_->NextStamp());
     // Rule 13: only locks that change nothing are held together.
     DYNAMO_CHECK(lock.shared || std::ranges::count(fence_.locks, lock.item, &Lock::item) == 0);
     fence_.locks.push_back(lock);
@@ -375,10 +356,12 @@ class ProcedureRun {
       return lock.item == finish.item && lock.transaction.attempt == finish.attempt;
     };
     if (std::erase_if(fence_.locks, is_finished) == 0) return Done();
+    const Stamp stamp = finish.stamp.value_or(0);
+    view_->RaiseClock(stamp);  // Rule R3.
     if (finish.applies && !ValueAt(1).empty()) {
       ItemChange change;
       if (!ReadAt(1, &change)) return Fail(MalformedRecord());
-      Store(std::move(change));
+      Store(std::move(change), stamp);
     }
     PutAt(0, Encode(fence_));
     view_->Delete(1);
@@ -437,7 +420,8 @@ class ProcedureRun {
     const bool commits = std::ranges::all_of(reply.writes, [](const WrittenTogether::One& one) {
       return !one.invalid && one.written.outcome == Written::Outcome::kDone;
     });
-    for (size_t i = 0; commits && i < changes.size(); ++i) Store(std::move(changes[i]));
+    const Stamp stamp = view_->NextStamp();
+    for (size_t i = 0; commits && i < changes.size(); ++i) Store(std::move(changes[i]), stamp);
     if (!status) return reply;
     status->committed = commits;
     if (!commits) status->attempt = 0;
@@ -464,16 +448,17 @@ class ProcedureRun {
   }
 
   // Rule 14.
-  Result<Decision> Serve(const Decide& decide) {
+  Result<Decided> Serve(const Decide& decide) {
     TransactionStatus status;
     if (!ReadAt(0, &status)) return Fail(MalformedRecord());
-    if (status.attempt != decide.attempt) return Decision::kCancelled;
-    if (status.committed) return Decision::kCommitted;
+    if (status.attempt != decide.attempt) return DecidedAs(Decision::kCancelled);
+    if (status.committed) return DecidedAs(Decision::kCommitted, status.stamp.value_or(0));
     view_->UseReserve();
     status.committed = decide.wanted == Decision::kCommitted;
+    status.stamp = decide.stamp;
     if (status.committed) PutAt(0, Encode(status));
     if (decide.wanted == Decision::kCancelled) Cancel(status);
-    return decide.wanted;
+    return DecidedAs(decide.wanted, decide.stamp.value_or(0));
   }
 
   // Rule 23.
@@ -628,6 +613,14 @@ class ProcedureRun {
     return Raised{std::move(fence_.locks)};
   }
 
+  Result<Sealed> Serve(const Seal& seal) {
+    view_->UseReserve();
+    const Sealed sealed = ApplySeal(seal, layout_, partition(), surroundings_->backlog_max, view_, &fence_);
+    if (Bytes changed = Encode(fence_); changed != ValueAt(0)) PutAt(0, std::move(changed));
+    surroundings_->backlog = BacklogOf(fence_, view_->tally());
+    return sealed;
+  }
+
   // Rule F2.
   Result<Done> Serve(const Advance& advance) {
     view_->UseReserve();
@@ -695,11 +688,16 @@ class ProcedureRun {
     if (VersionAt(1) != swap.expected) return Fail(Errc::kConflict, "the table's definition has changed");
     Result<CatalogHead> head = ValueAt(0).empty() ? CatalogHead() : Decode<CatalogHead>(ValueAt(0));
     if (!head) return Fail(std::move(head.error()));
+    // Release 0.2.0 does not name the fence.
+    if (view_->names().size() > 2 && !ReadAt(2, &fence_)) return Fail(MalformedRecord());
+    const Stamp stamp = view_->NextStamp();
     std::string name = swap.next ? swap.next->name : "";
     if (swap.expected == 0 && swap.next) {
       if (++head->tables > CatalogHead::kTablesMax)
         return Fail(Errc::kTooLarge, "Subscriber limit exceeded: There is a limit of 2500 tables");
       view_->Put(layout_.NameOfId(swap.next->schema.id), swap.next->name);
+      if (swap.next->restoring) view_->Put(layout_.RestoreOf(swap.next->schema.id), swap.next->name);
+      swap.next->schema.created = UnlessZero(stamp);
     } else {
       const Result<Definition> before = Decode<Definition>(ValueAt(1));
       if (!before) return Fail(before.error());
@@ -707,6 +705,12 @@ class ProcedureRun {
       view_->UseReserve();
       for (const Task& task : TasksOfChange(layout_, view_->version(), *before, swap.next ? &*swap.next : nullptr))
         AddTask(task);
+      if (swap.next && before->state == State::kCreating && swap.next->state != State::kCreating) {
+        swap.next->restoring.reset();
+        swap.next->schema.created = UnlessZero(stamp);
+      }
+      if (before->restoring && !(swap.next && swap.next->restoring))
+        view_->PutTombstone(layout_.RestoreOf(before->schema.id));
       if (!swap.next) {
         --head->tables;
         view_->PutTombstone(layout_.NameOfId(before->schema.id));
@@ -721,7 +725,15 @@ class ProcedureRun {
     if (head->changes.size() > CatalogHead::kChangesMax) head->changes.erase(head->changes.begin());
     PutAt(0, Encode(*head));
     swap.next ? PutAt(1, Encode(*swap.next)) : view_->Delete(1);
+    if (fence_.Logs()) Log(view_->names()[1], ValueAt(1), stamp);
     return std::move(swap.next);
+  }
+
+  Result<consistent::Version> Serve(SwapRecord swap) {
+    if (VersionAt(0) != swap.expected) return Fail(Errc::kConflict, "a record of the catalog has changed");
+    view_->UseReserve();
+    PutAt(0, std::move(swap.value));
+    return view_->version();
   }
 
   void AddTask(const Task& task) {

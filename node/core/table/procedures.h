@@ -23,6 +23,9 @@ struct Surroundings {
 
   bool sweeps_wait = false;  // Tasks have used up their share of this node's time.
 
+  uint64_t backlog_max = UINT64_MAX;  // For a reader of the feed (rule R9).
+
+  std::optional<uint64_t> backlog = {};  // Of the slowest reader, if the call has looked.
   size_t swept_bytes = 0;
   bool added_tasks = false, added_lock = false, added_to_feed = false;
   std::optional<uint32_t> probed_prefix =

@@ -9,6 +9,7 @@
 
 #include "common/base/result.h"
 #include "common/base/time.h"
+#include "node/core/version/ordered_bucket.h"
 #include "node/env/async/async.h"
 
 namespace dynamo {
@@ -37,11 +38,15 @@ struct BackupJob {
   std::string pin = {};
   bool without_tables = false;  // kRestore of a backup: the tables come from the log instead.
 
+  // Of a restore that the cluster runs by itself: the table in the log, and the table `as`, which exists.
+  uint64_t source_table = 0, target_table = 0;
+
   // Set by the restore: the types that the cluster has deleted since the backup. Only `type` brings one of them back.
   std::set<std::string> deleted_types = {};
 
   bool reads_log() const { return at_us != 0 || !pin.empty(); }
   bool Covers(const std::string& bucket_type) const {
+    if (without_tables && bucket_type == kTablesType) return false;
     return type.empty() ? !deleted_types.contains(bucket_type) : type == bucket_type;
   }
   bool operator==(const BackupJob&) const = default;

@@ -15,7 +15,10 @@
 #include "node/env/async/shard_call.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/protocol_versions.h"
+#include "node/service/backup/restored_tables.h"
 #include "node/service/backup/running_mark.h"
+#include "node/service/backup/table_cut.h"
+#include "node/service/values/table/tables.h"
 
 namespace dynamo {
 namespace {
@@ -67,8 +70,13 @@ std::string DescribeEarlierWrites(const std::set<std::string>& down) {
 
 }  // namespace
 
-BackupCreation::BackupCreation(const BackupNode* node, BackupStoragePtr storage, BackupProgressPtr progress)
-    : node_(node), storage_(std::move(storage)), progress_(std::move(progress)), hints_(node) {}
+BackupCreation::BackupCreation(const BackupNode* node, BackupStoragePtr storage, BackupProgressPtr progress,
+                               Purpose purpose)
+    : node_(node),
+      storage_(std::move(storage)),
+      progress_(std::move(progress)),
+      is_base_(purpose == Purpose::kBase),
+      hints_(node) {}
 
 Async<Status> BackupCreation::Run() {
   const ShardEnv& env = node_->shard->env;
@@ -85,10 +93,11 @@ Async<Status> BackupCreation::Run() {
   const Status marked = co_await mark.Begin(*parent);
   if (!marked) co_return marked;
   co_await ReadParent(*parent);
-  const bool delivered = co_await hints_.AwaitDelivery(progress_);
+  // Tables have no hints.
+  const bool delivered = is_base_ || co_await hints_.AwaitDelivery(progress_);
   if (!delivered) AddGap(progress_.get(), DescribeEarlierWrites(hints_.Absent(progress_->job)));
   Result<ActiveTables> tables = co_await ReadActiveTables();
-  Status done = co_await WriteTrees();
+  Status done = co_await WriteContent();
   if (done) co_await NoteWholeTables(std::move(tables));
   if (done && !mark.IsRespected()) {
     done =
@@ -102,10 +111,29 @@ Async<Status> BackupCreation::Run() {
     }
     ReportGaps();
     manifest_.set_ended_us(env.clock->WallNow());
-    done = co_await storage_->Put(ManifestOf(id), EncodeBackupBlock(manifest_));
+    if (is_base_ && !progress_->gaps.empty()) done = Fail(Errc::kUnavailable, progress_->gaps.front());
   }
+  if (done) done = co_await storage_->Put(ManifestOf(id), EncodeBackupBlock(manifest_));
   co_await mark.End();
   co_return done;
+}
+
+Async<Status> BackupCreation::WriteContent() {
+  const bool has_tables = std::ranges::count(types_, kTablesType) > 0 && HasTables(node_->shard->topology());
+  if (!has_tables || (!is_base_ && !node_->tables->calls()->AreAllUpgraded())) co_return co_await WriteTrees();
+  TableCut reader(node_, progress_);
+  const Status written = co_await reader.During(WriteTrees());
+  // Otherwise a gap names the partitions, and a restore leaves the tables unfinished.
+  if (written && HasAllItems(manifest_)) {
+    Result<peer::TableCut> cut = co_await reader.Finish();
+    if (cut) *manifest_.mutable_cut() = *std::move(cut);
+    if (!cut)
+      AddGap(progress_.get(),
+             "the tables are not of one instant, and may have parts of transactions: " + cut.error().message);
+    progress_->cut_us = manifest_.cut().time_us();
+  }
+  co_await reader.End();
+  co_return written;
 }
 
 void BackupCreation::DescribeCluster() {
@@ -117,9 +145,9 @@ void BackupCreation::DescribeCluster() {
   manifest_.set_partitions(topology.partitions);
   manifest_.set_ring_seed(topology.ring_seed);
   manifest_.set_began_us(shard.env.clock->WallNow());
-  manifest_.set_bucket_properties(node_->bucket_properties());
+  if (!is_base_) manifest_.set_bucket_properties(node_->bucket_properties());
   for (const auto& [name, type] : topology.types) {
-    if (type.deleted()) continue;
+    if (type.deleted() || (is_base_ && name != kTablesType)) continue;
     types_.push_back(name);
     peer::BackupType* described = manifest_.add_types();
     described->set_name(name);
@@ -197,7 +225,7 @@ Async<Result<BackupCreation::ActiveTables>> BackupCreation::ReadActiveTables() {
   ShardContext& shard = *node_->shard;
   if (!HasTables(shard.topology())) co_return ActiveTables();
   for (const TimePoint until = shard.Now() + kDownMax;;) {
-    Result<ActiveTables> active = co_await node_->active_tables();
+    Result<ActiveTables> active = co_await node_->tables->ActiveTables();
     if (active || progress_->cancelled || shard.Now() >= until) co_return active;
     co_await shard.env.Sleep(std::chrono::seconds(1));
   }

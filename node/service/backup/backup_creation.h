@@ -18,11 +18,16 @@ namespace dynamo {
 class BackupCreation {
  public:
   // `node` outlives it, and it outlives Run.
-  BackupCreation(const BackupNode* node, BackupStoragePtr storage, BackupProgressPtr progress);
+  // A *base* of the log has only the tables, and fails unless they are whole and one cut.
+  enum class Purpose : uint8_t { kBackup, kBase };
+  BackupCreation(const BackupNode* node, BackupStoragePtr storage, BackupProgressPtr progress,
+                 Purpose purpose = Purpose::kBackup);
 
   // What may be missing is in the progress, and in the manifest. kAlreadyExists: a backup has this id; kWrongCluster:
   // the folder has backups of another cluster; others: of the storage, or of the owners if none could write anything.
   Async<Status> Run();
+  // After Run.
+  const peer::BackupManifest& manifest() const { return manifest_; }
 
  private:
   // The objects of these types in one partition. All types have the same N.
@@ -43,7 +48,11 @@ class BackupCreation {
   Async<> ReadParent(std::string id);
   void AddIndexesInParent(const Tree& tree, peer::BackupTree* request) const;
 
-  // The catalog and the items are saved at different instants. So the tables are read before and after all trees.
+  // All trees, and the cut of the tables.
+  Async<Status> WriteContent();
+
+  // Without a cut, the catalog and the items are of different instants. So the tables are read before and after all
+  // trees.
   using ActiveTables = std::map<uint64_t, bool>;
   Async<Result<ActiveTables>> ReadActiveTables();
   Async<> NoteWholeTables(Result<ActiveTables> before);
@@ -69,6 +78,7 @@ class BackupCreation {
   const BackupNode* node_;
   BackupStoragePtr storage_;
   BackupProgressPtr progress_;
+  bool is_base_;
   peer::BackupManifest manifest_, parent_;
   std::vector<std::string> types_;
   EarlierHints hints_;

@@ -44,6 +44,8 @@ Async<Status> AddFilesInUse(BackupStoragePtr storage, FilesInUse* used) {
   co_return Status{};
 }
 
+}  // namespace
+
 // The order of the steps is that of FilesToDelete.
 Async<Status> DeleteUnused(const ShardContext* shard, BackupStoragePtr storage, BackupProgressPtr progress) {
   // Also of backups that someone else deletes meanwhile: a new backup may have begun to use their packs.
@@ -69,8 +71,6 @@ Async<Status> DeleteUnused(const ShardContext* shard, BackupStoragePtr storage, 
   }
   co_return Status{};
 }
-
-}  // namespace
 
 std::set<std::string> BackupsToDelete(const std::vector<StoredBackup>& backups, const BackupJob& job,
                                       std::string_view cluster) {

@@ -22,4 +22,7 @@ std::set<std::string> BackupsToDelete(const std::vector<StoredBackup>& backups, 
 // left. `shard` outlives it.
 Async<Status> DeleteBackups(const ShardContext* shard, BackupStoragePtr storage, BackupProgressPtr progress);
 
+// The last step of DeleteBackups. The job has the URL.
+Async<Status> DeleteUnused(const ShardContext* shard, BackupStoragePtr storage, BackupProgressPtr progress);
+
 }  // namespace dynamo

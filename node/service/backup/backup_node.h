@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,14 +14,20 @@
 
 namespace dynamo {
 
+class ChangesCopier;
+namespace table {
+class Tables;
+}
+
 // All outlive the jobs.
 struct BackupNode {
   ShardContext* shard = nullptr;  // Shard 0, as its peers.
   Peers* peers = nullptr;
-  std::vector<BackupSource*> sources;                                           // By shard.
-  std::function<Bytes()> bucket_properties;                                     // As nodes gossip them.
-  std::function<Async<std::vector<MemberReport>>()> reports;                    // As AdminHandler::Reports.
-  std::function<Async<Result<std::map<uint64_t, bool>>>()> active_tables = {};  // As Tables::ActiveTables.
+  std::vector<BackupSource*> sources;                         // By shard.
+  std::function<Bytes()> bucket_properties;                   // As nodes gossip them.
+  std::function<Async<std::vector<MemberReport>>()> reports;  // As AdminHandler::Reports.
+  table::Tables* tables = nullptr;                            // Of shard 0, as the next.
+  ChangesCopier* copier = nullptr;
 };
 
 // Of a running job; readers see each change.

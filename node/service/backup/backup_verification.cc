@@ -20,13 +20,32 @@ Async<Status> BackupVerification::Run() {
   if (!manifest) co_return Fail(std::move(manifest.error()));
   manifest_ = std::move(*manifest);
   for (const std::string& gap : manifest_.gaps()) AddGap(progress_.get(), gap);
-  progress_->trees = static_cast<uint64_t>(manifest_.trees_size());
+  progress_->trees =
+      static_cast<uint64_t>(manifest_.trees_size()) + static_cast<uint64_t>(manifest_.cut().files_size());
+  progress_->cut_us = manifest_.cut().time_us();
   for (const peer::BackedUpTree& tree : manifest_.trees()) {
     const Status goes_on = CheckCancelled(*progress_);
     if (!goes_on) co_return goes_on;
     const Status checked = co_await CheckTree(tree);
     if (!checked) co_return checked;
     ++progress_->trees_done;
+  }
+  for (const peer::ChangesFile& file : manifest_.cut().files()) {
+    if (Status goes_on = CheckCancelled(*progress_); !goes_on) co_return goes_on;
+    if (Status checked = co_await CheckChanges(file); !checked) co_return checked;
+    ++progress_->trees_done;
+  }
+  co_return Status{};
+}
+
+Async<Status> BackupVerification::CheckChanges(peer::ChangesFile file) {
+  ChangesInFile changes;
+  if (Status read = co_await changes.Read(storage_, file.name(), file.bytes()); !read)
+    co_return Report(file.name(), read.error());
+  for (size_t block = 0; block < changes.blocks(); ++block) {
+    const Result<peer::BackupRecords> records = changes.Block(block);
+    if (!records) co_return Report(file.name(), records.error());
+    co_await throttle_.Spend(records->ByteSizeLong());
   }
   co_return Status{};
 }

@@ -25,6 +25,7 @@ class BackupVerification {
     std::string name;
     std::vector<int> blocks;  // Of the index.
   };
+  Async<Status> CheckChanges(peer::ChangesFile file);
   Async<Status> CheckTree(peer::BackedUpTree tree);
   Async<Status> CheckPack(Pack pack);
   // kCorrupt: why not.

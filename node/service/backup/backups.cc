@@ -4,13 +4,13 @@
 
 #include <algorithm>
 
-#include "common/base/hash.h"
 #include "common/base/text.h"
 #include "node/env/async/awaited.h"
 #include "node/service/backup/backup_creation.h"
 #include "node/service/backup/backup_deletion.h"
 #include "node/service/backup/backup_verification.h"
 #include "node/service/backup/running_mark.h"
+#include "node/service/backup/stored_log.h"
 
 namespace dynamo {
 namespace {
@@ -26,6 +26,7 @@ BackupSummary SummaryOf(const StoredBackup& backup) {
   }
   summary.began_us = backup.manifest->began_us;
   summary.ended_us = backup.manifest->ended_us;
+  summary.cut_us = backup.manifest->cut_us;
   summary.complete = backup.manifest->complete;
   summary.objects = backup.manifest->objects;
   summary.bytes = backup.manifest->bytes;
@@ -64,13 +65,6 @@ Async<Result<std::string>> LatestBackup(BackupStoragePtr storage, const ShardCon
   co_return latest.id;
 }
 
-// The same at every node, so that a resumed job takes over the mark that its interrupted attempt has left.
-std::string ReaderIdOf(const ShardContext& shard, const BackupProgress& progress) {
-  const std::string job =
-      fmt::format("{}/{}/{}", ToString(shard.topology().cluster), progress.job.backup, progress.operation_id);
-  return fmt::format("reader-{:016x}", Checksum64(job));
-}
-
 // The id of the backup may have been chosen since `known` was asked for.
 bool IsSame(BackupJob known, const BackupJob& asked) {
   if (asked.backup.empty()) known.backup.clear();
@@ -91,6 +85,13 @@ Status Backups::Check(const BackupJob& job) const {
   if (job.kind == BackupJob::Kind::kDelete && job.backup.empty() == (job.keep == 0)) {
     return Fail(Errc::kInvalidArgument, "either the backup to delete or the number to keep is needed");
   }
+  if (job.reads_log() && (job.kind != BackupJob::Kind::kRestore || job.type != kTablesType || !job.backup.empty() ||
+                          job.without_tables || (job.at_us != 0 && !job.pin.empty()))) {
+    return Fail(Errc::kInvalidArgument,
+                "the log has only tables, and a restore from it takes either a time or a pin, but no backup's id");
+  }
+  if (job.without_tables && job.type == kTablesType)
+    return Fail(Errc::kInvalidArgument, "a restore of tables cannot leave out the tables");
   // Times decide which backup is the latest, and whether another one is still being made.
   if (job.kind == BackupJob::Kind::kCreate || job.kind == BackupJob::Kind::kDelete) {
     if (Status right = shard.CheckClock(); !right) return right;
@@ -103,6 +104,7 @@ Status Backups::Check(const BackupJob& job) const {
 }
 
 Result<BackupProgress> Backups::StartJob(std::string operation_id, BackupJob job) {
+  if (job.reads_log() && job.type.empty()) job.type = kTablesType;
   if (auto known = Job(operation_id)) {
     if (IsSame(known->job, job)) return *known;
     return Fail(Errc::kAlreadyExists,
@@ -177,25 +179,16 @@ Async<Status> Backups::RunJob(BackupStoragePtr storage, BackupProgressPtr progre
     BackupCreation creation(&node_, storage, progress);
     co_return co_await creation.Run();
   }
+  // The restore finds its base.
+  if (progress->job.reads_log()) co_return co_await restore_(&node_, progress);
   if (progress->job.backup.empty()) {
     const Result<std::string> latest = co_await LatestBackup(storage, node_.shard);
     if (!latest) co_return Fail(latest.error());
     progress->job.backup = *latest;
   }
-  const ShardEnv& env = node_.shard->env;
-  RunningMark mark(&env, storage, ReaderIdOf(*node_.shard, *progress));
-  const Status marked = co_await mark.Begin(progress->job.backup, /*reads=*/true);
-  // The folder may be one that this node can only read.
-  if (!marked) env.log.Warn("backup_not_protected_from_deletion error={}", Quoted(marked.error().message));
-  Status done;
-  if (kind == BackupJob::Kind::kRestore) {
-    done = co_await restore_(&node_, progress);
-  } else {
-    BackupVerification verification(node_.shard, storage, progress);
-    done = co_await verification.Run();
-  }
-  co_await mark.End();
-  co_return done;
+  BackupVerification verification(node_.shard, storage, progress);
+  co_return co_await WhileReading(node_.shard, storage, progress,
+                                  kind == BackupJob::Kind::kRestore ? restore_(&node_, progress) : verification.Run());
 }
 
 Async<Result<BackupListing>> Backups::List(std::string url) {
@@ -213,7 +206,9 @@ Async<Result<BackupListing>> Backups::List(std::string url) {
   const auto folder = co_await ReadBackupFile<peer::BackupFolder>(*storage, "folder");
   const ShardContext& shard = *node_.shard;
   const bool other = folder && shard.has_topology() && folder->cluster() != ToBytes(shard.topology().cluster.value);
-  co_return BackupListing{std::move(summaries), other};
+  BackupListing listing{std::move(summaries), other};
+  co_await ListLog(&shard, std::move(url), &listing);
+  co_return listing;
 }
 
 }  // namespace dynamo

@@ -19,6 +19,8 @@ class Backups : public BackupHandler {
 
   Backups(BackupNode node, RunRestore restore) : node_(std::move(node)), restore_(std::move(restore)) {}
 
+  const BackupNode* node() const { return &node_; }
+
   Result<BackupProgress> StartJob(std::string operation_id, BackupJob job) override;
   Result<BackupProgress> CancelJob() override;
   std::optional<BackupProgress> Job(const std::string& operation_id) const override;

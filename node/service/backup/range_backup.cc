@@ -42,12 +42,7 @@ Async<Status> RangeBackup::Open() {
   auto storage = env.backups->Open(request_.url());
   if (!storage) co_return Fail(std::move(storage.error()));
   storage_ = std::move(*storage);
-  const auto running = co_await ReadBackupFile<peer::BackupRunning>(storage_, RunningOf(request_.backup()));
-  if (!running && running.error().code == Errc::kNotFound) {
-    co_return Fail(Errc::kNotFound,
-                   "it has another folder there than the node that runs the backup: mount the same one on all nodes");
-  }
-  if (!running) co_return Fail(running.error());
+  if (Status same = co_await CheckSameFolder(storage_, RunningOf(request_.backup())); !same) co_return same;
   if (!request_.parent().empty()) parents_.push_back(request_.parent());
   parents_.insert(parents_.end(), request_.later_parents().begin(), request_.later_parents().end());
   co_return Status{};

@@ -9,8 +9,10 @@
 
 #include "common/base/text.h"
 #include "node/env/async/task_group.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/backup/earlier_hints.h"
 #include "node/service/backup/restored_tables.h"
+#include "node/service/backup/running_mark.h"
 #include "node/service/backup/stored_backups.h"
 #include "node/service/quorum/bucket_table.h"
 #include "node/service/records/key_properties.h"
@@ -49,6 +51,7 @@ bool IsKnown(const peer::BackupType& type) {
   return policy && type.datatype() <= static_cast<uint32_t>(CrdtType::kGrowOnlySet);
 }
 
+// A day of the log has many files, so these lack what CompleteTree adds. Those of tables have an empty run.
 std::vector<peer::RestoreTree> TreesOf(const BackupJob& job, const peer::BackupManifest& manifest,
                                        const peer::RestoreRun& run) {
   // The positions in an index are those of the backup's ring.
@@ -60,16 +63,41 @@ std::vector<peer::RestoreTree> TreesOf(const BackupJob& job, const peer::BackupM
     const bool is_wanted = run.tables().empty() ? !has_tables : has_tables || job.type.empty();
     if (tree.index().empty() || !has_key || !is_wanted) continue;
     peer::RestoreTree& wanted = trees.emplace_back();
-    *wanted.mutable_run() = run;
-    if (!has_tables) wanted.mutable_run()->clear_tables();
-    wanted.set_url(job.url);
+    if (has_tables) wanted.mutable_run();
     wanted.set_index(tree.index());
-    wanted.set_type(job.type);
-    wanted.set_bucket(job.bucket);
-    wanted.set_key(job.key);
     wanted.set_position(position.high);
   }
   return trees;
+}
+
+// As TreesOf. The newest are taken first, so that most older changes of an item write nothing.
+std::vector<peer::RestoreTree> ChangesOf(const peer::TableCut& cut, const peer::RestoreRun& run) {
+  std::set<uint64_t> tables;
+  for (const peer::RestoredTable& restored : run.tables()) tables.insert(table::IdOf(restored.bucket()));
+  std::vector<peer::RestoreTree> trees;
+  for (const peer::ChangesFile& file : cut.files()) {
+    if (file.lowest() > cut.stamp() ||
+        std::ranges::none_of(file.tables(), [&tables](uint64_t id) { return tables.contains(id); }))
+      continue;
+    peer::RestoreTree& wanted = trees.emplace_back();
+    wanted.mutable_run();
+    wanted.set_index(file.name());
+    *wanted.mutable_changes() = file;
+    wanted.mutable_changes()->clear_tables();
+    wanted.mutable_changes()->set_highest(std::min(file.highest(), cut.stamp()));
+  }
+  return trees;
+}
+
+// Adds what all trees have in common.
+void CompleteTree(const BackupJob& job, const peer::RestoreRun& run, peer::RestoreTree* tree) {
+  const bool has_tables = tree->has_run();
+  *tree->mutable_run() = run;
+  if (!has_tables) tree->mutable_run()->clear_tables();
+  tree->set_url(FolderUrlOf(job));
+  tree->set_type(job.type);
+  tree->set_bucket(job.bucket);
+  tree->set_key(job.key);
 }
 
 peer::RestoreResult RestoreResultOf(const BackupProgress& progress) {
@@ -139,6 +167,7 @@ Async<> AwaitEarlierWrites(const BackupNode* node, BackupProgressPtr progress) {
 struct Restore::Trees {
   std::vector<peer::RestoreTree> left;  // The next one is last.
   BackupProgressPtr progress;
+  peer::RestoreRun run;
   TimePoint advanced;        // When a member has last restored objects.
   size_t next_member = 0;    // The next tree begins there.
   bool lacks_items = false;  // Of tables.
@@ -147,12 +176,11 @@ struct Restore::Trees {
 Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   const BackupJob& job = progress->job;
   if (!shard_->has_topology() || !shard_->serving) co_return Fail(shard_->WhyNotServing());
-  peer::RestoreRun run;
   const std::string& id = progress->operation_id;
-  run.set_id(std::max<uint64_t>(id.empty() ? shard_->env.random->Secret() : HashOf(id).low, 1));
+  const uint64_t run_id = std::max<uint64_t>(id.empty() ? shard_->env.random->Secret() : HashOf(id).low, 1);
   sites_.Choose({});
   Held earlier;
-  if (job.resume_only) earlier = co_await Recall(run.id());
+  if (job.resume_only) earlier = co_await Recall(run_id);
   if (earlier.result) {
     TakeRestoreResult(*earlier.result, progress.get());
     co_return Status{};
@@ -162,8 +190,27 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
                    "the restore was interrupted, and no member remembers when it began. It may have restored all, a "
                    "part or nothing. It is not repeated, since that would take back what clients have changed since");
   }
-  const Result<peer::BackupManifest> manifest = co_await ReadManifest(job);
+  if (!job.reads_log()) co_return co_await RunFrom(node, progress, run_id, std::nullopt);
+  const Result<PlaceInLog> place = co_await FindInLog(shard_, job);
+  if (!place) co_return Fail(place.error());
+  progress->job.backup = place->base.id();
+  co_return co_await WhileReading(shard_, place->storage, progress, RunFrom(node, progress, run_id, *place));
+}
+
+Async<Status> Restore::RunFrom(const BackupNode* node, BackupProgressPtr progress, uint64_t run_id,
+                               std::optional<PlaceInLog> place) {
+  const BackupJob& job = progress->job;
+  const std::string& id = progress->operation_id;
+  peer::RestoreRun run;
+  run.set_id(run_id);
+  const Result<peer::BackupManifest> manifest = co_await ReadManifest(job, std::move(place));
   if (!manifest) co_return Fail(manifest.error());
+  if (job.Covers(kTablesType)) progress->cut_us = manifest->cut().time_us();
+  if (job.Covers(kTablesType) && !manifest->cut().files().empty()) {
+    const Status upgraded =
+        CheckMembersSupport(*shard_->view(), kRelease030Version, "a restore of these tables", UnknownRelease::kIgnored);
+    if (!upgraded) co_return upgraded;
+  }
   LeaveOutDeletedTypes(shard_->topology(), *manifest, progress.get(), &run);
   Result<std::vector<CreateBucketType>> missing = MissingTypes(job, *manifest);
   if (!missing) co_return Fail(std::move(missing.error()));
@@ -189,11 +236,13 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
   const auto over = std::make_shared<bool>(false);
   shard_->env.scope->Spawn(KeepHolding(this, hold, progress, over));
 
-  const auto trees = std::make_shared<Trees>(TreesOf(job, *manifest, run), progress, shard_->Now());
+  const auto trees = std::make_shared<Trees>(TreesOf(job, *manifest, run), progress, run, shard_->Now());
+  std::ranges::move(ChangesOf(manifest->cut(), run), std::back_inserter(trees->left));
   progress->trees = trees->left.size();
   shard_->env.log.Info("restore_begins backup={} operation={} trees={} replace={} dry_run={}", job.backup, id,
                        progress->trees, job.replace, job.dry_run);
-  if (!job.dry_run) co_await AwaitEarlierWrites(node, progress);
+  // Tables have no hints.
+  if (!job.dry_run && !job.reads_log()) co_await AwaitEarlierWrites(node, progress);
   trees->advanced = shard_->Now();
   TaskGroup workers(shard_->env.scope);
   const size_t most = kTreesPerMember * MembersUp().size();
@@ -214,8 +263,8 @@ Async<Status> Restore::Run(const BackupNode* node, BackupProgressPtr progress) {
 
 // ---- What the backup needs
 
-Async<Result<peer::BackupManifest>> Restore::ReadManifest(BackupJob job) {
-  const Result<BackupStoragePtr> storage = shard_->env.backups->Open(job.url);
+Async<Result<peer::BackupManifest>> Restore::ReadManifest(BackupJob job, std::optional<PlaceInLog> place) {
+  const Result<BackupStoragePtr> storage = shard_->env.backups->Open(FolderUrlOf(job));
   if (!storage) co_return Fail(storage.error());
   Result<peer::BackupManifest> read = co_await ReadBackupFile<peer::BackupManifest>(*storage, ManifestOf(job.backup));
   if (!read && read.error().code == Errc::kNotFound) {
@@ -231,6 +280,8 @@ Async<Result<peer::BackupManifest>> Restore::ReadManifest(BackupJob job) {
   if (!job.type.empty() && !has_type) {
     co_return Fail(Errc::kNotFound, fmt::format("backup {} has no bucket type {}", job.backup, job.type));
   }
+  if (Status extended = place ? co_await ExtendCut(shard_, *place, &*read) : Status{}; !extended)
+    co_return Fail(std::move(extended.error()));
   co_return read;
 }
 
@@ -409,6 +460,7 @@ Async<> Restore::RestoreTrees(Restore* restore, std::shared_ptr<Trees> trees) {
   while (!trees->left.empty() && !trees->progress->cancelled) {
     peer::RestoreTree tree = std::move(trees->left.back());
     trees->left.pop_back();
+    CompleteTree(trees->progress->job, trees->run, &tree);
     co_await restore->RestoreOneTree(std::move(tree), trees);
   }
 }

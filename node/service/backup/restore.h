@@ -14,6 +14,7 @@
 #include "node/service/backup/backup_node.h"
 #include "node/service/backup/restore_server.h"
 #include "node/service/backup/restored_sites.h"
+#include "node/service/backup/stored_log.h"
 
 namespace dynamo {
 
@@ -24,11 +25,11 @@ class Restore {
   Restore(LocalShard* shard, RestoreServer* server, AdminHandler* admin, RequestHandler* requests, RestoredSites sites)
       : shard_(shard), server_(server), admin_(admin), requests_(requests), sites_(std::move(sites)) {}
 
-  // The job names the backup. Everything can be repeated; with the same operation id, a restore that was cut short goes
-  // on. What cannot be restored is named in `progress->gaps`. After an error nothing was written, except new bucket
-  // types and empty tables:
+  // The job names the backup, or a time or pin of the log. Everything can be repeated; with the same operation id, a
+  // restore that was cut short goes on. What cannot be restored is named in `progress->gaps`. After an error nothing
+  // was written, except new bucket types and empty tables:
   //  kInvalidArgument  the URL is malformed
-  //  kNotFound         there is no such backup, or it has no such bucket type
+  //  kNotFound         there is no such backup, time or pin, or the backup has no such bucket type
   //  kCorrupt, kUnsupported  the backup's manifest cannot be read, or it is of a later release
   //  kConflict         a bucket type exists with another conflict policy or data type, or the job may only resume
   //                    and cannot
@@ -40,7 +41,10 @@ class Restore {
  private:
   struct Trees;
 
-  Async<Result<peer::BackupManifest>> ReadManifest(BackupJob job);
+  // `place`: nullopt for a backup.
+  Async<Status> RunFrom(const BackupNode* node, BackupProgressPtr progress, uint64_t run_id,
+                        std::optional<PlaceInLog> place);
+  Async<Result<peer::BackupManifest>> ReadManifest(BackupJob job, std::optional<PlaceInLog> place);
   // The bucket types of the backup that the cluster does not have.
   Result<std::vector<CreateBucketType>> MissingTypes(const BackupJob& job, const peer::BackupManifest& manifest) const;
   Async<Status> CreateTypes(std::vector<CreateBucketType> missing, std::string operation_id);

@@ -176,7 +176,7 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
     std::shared_ptr<Batch>& batch = batches[shard_->ShardOf(key->partition)];
     if (batch == nullptr)
       batch = std::make_shared<Batch>(objects.run().id(), TermsOf(objects.run()), objects.run().dry_run());
-    batch->items->push_back({std::move(key), std::move(*record.mutable_object())});
+    batch->items->push_back({std::move(key), std::move(*record.mutable_object()), 0, record.stamp()});
     if (const auto* table = RestoredTableOf(objects.run(), record.bucket()))
       batch->items->back().table_id = table->id();
   }
@@ -230,7 +230,7 @@ Async<> RestoreServer::RestoreNext(RestoreServer* server, std::shared_ptr<Batch>
       outcome =
           co_await server->keys_.Restore(item.key, std::move(item.object), batch->terms, batch->dry_run, deadline);
     } else if (!batch->dry_run) {
-      outcome = co_await server->tables_->Restore(item.table_id, std::move(item.object));
+      outcome = co_await server->tables_->Restore(item.table_id, item.key->key.key, std::move(item.object), item.stamp);
     }
     // The error of an item names its table.
     const auto failure = [&] {

@@ -216,6 +216,53 @@ Async<Status> ReadIndex(WorkPtr work) {
   co_return Status{};
 }
 
+// ---- Changes
+
+// Of the blocks from `*next` on that fill a message, only the last wanted change of each item.
+Result<std::vector<peer::BackupRecord>> TakeChanges(const peer::RestoreTree& tree, const ChangesInFile& file,
+                                                    size_t* next) {
+  std::map<std::pair<Bytes, Bytes>, peer::BackupRecord> last;
+  for (size_t bytes = 0; *next < file.blocks() && bytes < kRecordsBytes; ++*next) {
+    Result<peer::BackupRecords> block = file.Block(*next);
+    if (!block) return Fail(Errc::kCorrupt, std::move(block.error().message));
+    bytes += block->ByteSizeLong();
+    for (peer::BackupRecord& record : *block->mutable_records()) {
+      if (record.stamp() < tree.changes().lowest() || record.stamp() > tree.changes().highest() ||
+          !IsWanted(tree, record))
+        continue;
+      peer::BackupRecord& kept = last[{record.bucket(), record.key()}];
+      if (record.stamp() > kept.stamp()) kept = std::move(record);
+    }
+  }
+  std::vector<peer::BackupRecord> records;
+  records.reserve(last.size());
+  for (auto& [name, record] : last) records.push_back(std::move(record));
+  return records;
+}
+
+Async<Result<peer::RestoreCounts>> RestoreChanges(WorkPtr work) {
+  const LocalShard& shard = *work->shard;
+  const peer::ChangesFile& wanted = work->tree.changes();
+  const Result<BackupStoragePtr> storage = shard.env.backups->Open(work->tree.url());
+  if (!storage) co_return Fail(storage.error());
+  const Result<Headroom::Promise> copies = co_await shard.memory.AwaitHeadroom(
+      Headroom::Rank::kScans, wanted.bytes() + 2 * kRecordsBytes, shard.Now() + kTryOwnersFor);
+  if (!copies) co_return Fail(copies.error());
+  ChangesInFile file;
+  if (Status read = co_await file.Read(*storage, wanted.name(), wanted.bytes()); !read)
+    co_return Fail(std::move(read.error()));
+  size_t next = work->tree.first_block();
+  for (const TimePoint until = shard.Now() + kWorksFor; next < file.blocks() && shard.Now() < until;) {
+    Result<std::vector<peer::BackupRecord>> records = TakeChanges(work->tree, file, &next);
+    if (!records) co_return Fail(std::move(records.error()));
+    co_await SendAll(work, *std::move(records));
+    if (work->again) co_return Fail(*work->again);
+    co_await shard.env.scope->Yield();
+  }
+  if (next < file.blocks()) work->counts.set_next_block(static_cast<uint32_t>(next));
+  co_return work->counts;
+}
+
 }  // namespace
 
 Async<Result<std::vector<peer::BackupRecord>>> ReadBucketOfIndex(LocalShard* shard, std::string url, std::string index,
@@ -252,6 +299,7 @@ Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::Restore
   work->shard = shard;
   work->tree = std::move(tree);
   work->as_owner = std::move(as_owner);
+  if (work->tree.has_changes()) co_return co_await RestoreChanges(work);
   const Status read = co_await ReadIndex(work);
   if (!read) co_return Fail(read.error());
 

@@ -1,5 +1,5 @@
-// Restores the objects that one index of a backup lists: reads their blocks, and sends them to owners of the keys in
-// this cluster, whose ring may differ from that of the backup.
+// Restores the objects that one index of a backup lists, or one file of changes: reads their blocks, and sends them to
+// owners of the keys in this cluster, whose ring may differ from that of the backup.
 #pragma once
 
 #include <functional>

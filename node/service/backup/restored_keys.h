@@ -16,6 +16,7 @@ struct BackedUpObject {
   KeyPtr key;
   Bytes object;           // An encoded object, counter or set.
   uint64_t table_id = 0;  // Of an item: the table that gets it.
+  uint64_t stamp = 0;     // As in peer::BackupRecord.
 };
 
 class RestoredKeys {

@@ -6,16 +6,39 @@
 
 #include "node/core/table/item/codec.h"
 #include "node/service/backup/restored_index.h"
+#include "node/service/backup/stored_log.h"
+#include "node/service/values/table/table_calls.h"
+#include "node/service/values/table/tables.h"
 
 namespace dynamo {
 namespace {
 
 constexpr Duration kTryCatalogFor = std::chrono::minutes(1), kTryCatalogAgain = std::chrono::seconds(1);
 
+// By key: the stamp, and the encoded definition, which is empty if the table was deleted.
+using Definitions = std::map<Bytes, std::pair<table::Stamp, Bytes>>;
+
+// `catalog`: its bucket. `definitions` outlives the call.
+Async<Status> ApplyChangedDefinitions(BackupStoragePtr storage, peer::ChangesFile file, table::Stamp cut, Bytes catalog,
+                                      Definitions* definitions) {
+  ChangesInFile changes;
+  if (Status read = co_await changes.Read(std::move(storage), file.name(), file.bytes()); !read) co_return read;
+  for (size_t block = 0; block < changes.blocks(); ++block) {
+    const Result<peer::BackupRecords> records = changes.Block(block);
+    if (!records) co_return Fail(records.error());
+    for (const peer::BackupRecord& record : records->records()) {
+      if (record.bucket() != catalog || record.stamp() < file.lowest() || record.stamp() > cut) continue;
+      if (auto& last = (*definitions)[record.key()]; record.stamp() > last.first)
+        last = {record.stamp(), record.object()};
+    }
+  }
+  co_return Status{};
+}
+
 Async<Result<std::vector<table::Definition>>> ReadDefinitions(LocalShard* shard, const peer::BackupManifest* manifest,
                                                               std::string url) {
   const table::KeyName first = table::Layout(manifest->partitions()).DefinitionOf("");
-  std::vector<table::Definition> definitions;
+  Definitions encoded;
   for (const peer::BackedUpTree& tree : manifest->trees()) {
     if (tree.consistent_type() != kTablesType || tree.partition() != table::kCatalogPartition || tree.index().empty())
       continue;
@@ -24,43 +47,48 @@ Async<Result<std::vector<table::Definition>>> ReadDefinitions(LocalShard* shard,
     if (!records) co_return Fail(records.error());
     for (const peer::BackupRecord& record : *records) {
       if (!record.key().starts_with(first.key)) continue;
-      Result<table::Definition> definition =
-          table::ValueOfObject(record.object()).and_then(table::Decode<table::Definition>);
-      if (!definition) co_return Fail(std::move(definition.error()));
-      if (definition->state != table::State::kDeleting) definitions.push_back(*std::move(definition));
+      Result<Bytes> value = table::ValueOfObject(record.object());
+      if (!value) co_return Fail(std::move(value.error()));
+      encoded[record.key()] = {0, *std::move(value)};
     }
+  }
+  const Result<BackupStoragePtr> storage = shard->env.backups->Open(url);
+  if (!storage) co_return Fail(storage.error());
+  for (const peer::ChangesFile& file : manifest->cut().files()) {
+    if (file.lowest() > manifest->cut().stamp() || std::ranges::count(file.tables(), 0) == 0) continue;
+    const Status applied =
+        co_await ApplyChangedDefinitions(*storage, file, manifest->cut().stamp(), first.bucket, &encoded);
+    if (!applied) co_return Fail(applied.error());
+  }
+  std::vector<table::Definition> definitions;
+  for (const auto& [key, last] : encoded) {
+    if (last.second.empty()) continue;
+    Result<table::Definition> definition = table::Decode<table::Definition>(last.second);
+    if (!definition) co_return Fail(std::move(definition.error()));
+    if (definition->state != table::State::kDeleting) definitions.push_back(*std::move(definition));
   }
   co_return definitions;
 }
 
-table::Definition ForRestore(table::Definition definition, const BackupJob& job, uint64_t run) {
+table::Definition ForRestore(table::Definition definition, const BackupJob& job, table::Stamp cut, uint64_t run) {
   if (!job.as.empty()) definition.name = job.as;
-  definition.state = table::State::kCreating;
-  definition.ttl_changing_since = 0;
   definition.restored_by = run;
-  definition.restored_from = HashOf(table::Encode(job.backup, definition.schema.id)).low;
-  definition.schema.id = 0;
-  definition.schema.stream.reset();
-  definition.latest_stream_label.clear();
-  std::erase_if(definition.schema.indexes,
-                [](const table::Index& index) { return index.state == table::State::kDeleting; });
-  for (table::Index& index : definition.schema.indexes) {
-    index.id = index.since = 0;
-    index.state = table::State::kActive;
-  }
-  return definition;
+  const uint64_t id = definition.schema.id;
+  definition.restored_from = HashOf(job.reads_log() ? table::Encode(cut, id) : table::Encode(job.backup, id)).low;
+  return AsEmptyTable(std::move(definition));
 }
 
 bool IsWhole(const peer::BackupManifest& manifest, const table::Definition& table) {
   return table.state == table::State::kActive &&
-         (!manifest.has_whole_tables() || std::ranges::count(manifest.whole_tables().ids(), table.schema.id) > 0);
+         (manifest.has_cut() || !manifest.has_whole_tables() ||
+          std::ranges::count(manifest.whole_tables().ids(), table.schema.id) > 0);
 }
 
 bool AcceptsGaps(const BackupJob& job) { return !job.as.empty() && job.replace; }
 
 bool GoesOnWith(const table::Definition& there, const table::Definition& wanted) {
-  return there.restored_by == wanted.restored_by ||
-         (there.state == table::State::kCreating && there.restored_from == wanted.restored_from);
+  return there.restored_from == wanted.restored_from &&
+         (there.restored_by == wanted.restored_by || there.state == table::State::kCreating);
 }
 
 // Returns the id.
@@ -91,7 +119,39 @@ Async<Status> Activate(table::TableHandler* tables, peer::RestoredTable restored
   co_return replaced ? Status{} : Fail(replaced.error());
 }
 
+// Rule R4: no cut has a restored table as active without all its items.
+Async<> RaiseClockOfCatalog(table::TableCalls* calls) {
+  if (!calls->AreAllUpgraded()) co_return;
+  const table::Seal above_items{table::HighestClock(co_await calls->SealAll({}))};
+  co_await calls->SealEach({{table::kCatalogPartition, above_items}});
+}
+
+void AddRestoredTable(const peer::BackupManifest& manifest, uint64_t source_id, const std::string& name, uint64_t id,
+                      peer::RestoreRun* run) {
+  peer::RestoredTable* const restored = run->add_tables();
+  restored->set_bucket(table::Layout(manifest.partitions()).Bucket({source_id, {}}, nullptr));
+  restored->set_name(name);
+  restored->set_id(id);
+}
+
 }  // namespace
+
+table::Definition AsEmptyTable(table::Definition definition) {
+  definition.state = table::State::kCreating;
+  definition.ttl_changing_since = 0;
+  definition.restoring.reset();
+  definition.schema.id = 0;
+  definition.schema.created.reset();
+  definition.schema.stream.reset();
+  definition.latest_stream_label.clear();
+  std::erase_if(definition.schema.indexes,
+                [](const table::Index& index) { return index.state == table::State::kDeleting; });
+  for (table::Index& index : definition.schema.indexes) {
+    index.id = index.since = 0;
+    index.state = table::State::kActive;
+  }
+  return definition;
+}
 
 Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* tables, const peer::BackupManifest* manifest,
                                    BackupProgressPtr progress, peer::RestoreRun* run) {
@@ -103,7 +163,11 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
   if (!job.key.empty())
     co_return Fail(Errc::kInvalidArgument,
                    "a restore cannot choose single items; restore the table under another name");
-  const auto definitions = co_await ReadDefinitions(shard, manifest, job.url);
+  if (job.target_table != 0) {
+    AddRestoredTable(*manifest, job.source_table, job.as, job.target_table, run);
+    co_return Status{};
+  }
+  const auto definitions = co_await ReadDefinitions(shard, manifest, FolderUrlOf(job));
   if (!definitions) {
     if (!job.type.empty()) co_return Fail(definitions.error());
     AddGap(progress.get(), "not restored: all tables: " + definitions.error().message);
@@ -122,7 +186,7 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
       if (!AcceptsGaps(job) && !job.bucket.empty()) co_return Fail(Errc::kConflict, progress->gaps.back());
       if (!AcceptsGaps(job)) continue;
     }
-    const table::Definition definition = ForRestore(backed_up, job, run->id());
+    const table::Definition definition = ForRestore(backed_up, job, manifest->cut().stamp(), run->id());
     const Result<uint64_t> id = co_await CreateOrResume(shard, tables, definition, job.dry_run);
     if (!id) {
       std::string why = fmt::format("not restored: table {}: {}", definition.name, id.error().message);
@@ -130,19 +194,18 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
       AddGap(progress.get(), std::move(why));
       continue;
     }
-    peer::RestoredTable* const restored = run->add_tables();
-    restored->set_bucket(table::Layout(manifest->partitions()).Bucket(backed_up.schema, nullptr));
-    restored->set_name(definition.name);
-    restored->set_id(*id);
+    AddRestoredTable(*manifest, backed_up.schema.id, definition.name, *id, run);
     ++progress->objects;
   }
-  if (!job.bucket.empty() && run->tables().empty())
-    co_return Fail(Errc::kNotFound, fmt::format("backup {} has no table {}", job.backup, job.bucket));
-  co_return Status{};
+  if (job.bucket.empty() || !run->tables().empty()) co_return Status{};
+  co_return Fail(Errc::kNotFound, job.reads_log() ? fmt::format("there was no table {} at {}", job.bucket,
+                                                                FormatLogTime(manifest->cut().time_us()))
+                                                  : fmt::format("backup {} has no table {}", job.backup, job.bucket));
 }
 
-Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, BackupProgressPtr progress,
+Async<> ActivateRestoredTables(LocalShard* shard, table::Tables* tables, BackupProgressPtr progress,
                                const peer::RestoreRun* run, bool complete) {
+  if (!run->tables().empty()) co_await RaiseClockOfCatalog(tables->calls());
   const TimePoint until = shard->Now() + kTryCatalogFor;
   for (const peer::RestoredTable& restored : run->tables()) {
     if (!complete && !AcceptsGaps(progress->job)) {

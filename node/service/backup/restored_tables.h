@@ -9,12 +9,15 @@
 
 namespace dynamo {
 
+// What a restore creates for a table with this definition.
+table::Definition AsEmptyTable(table::Definition definition);
+
 // Creates the tables that the job asks for, and adds them to `run`. A table that cannot be restored is a gap, or an
 // error if the job names it: kNotFound, or kConflict for a name in use. All pointers outlive the calls.
 Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* tables, const peer::BackupManifest* manifest,
                                    BackupProgressPtr progress, peer::RestoreRun* run);
 // Unless all items were restored, this activates a table only if the job has `as` and `replace`.
-Async<> ActivateRestoredTables(LocalShard* shard, table::TableHandler* tables, BackupProgressPtr progress,
+Async<> ActivateRestoredTables(LocalShard* shard, table::Tables* tables, BackupProgressPtr progress,
                                const peer::RestoreRun* run, bool complete);
 bool HasAllItems(const peer::BackupManifest& manifest);
 

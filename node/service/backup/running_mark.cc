@@ -1,5 +1,10 @@
 #include "node/service/backup/running_mark.h"
 
+#include <fmt/format.h>
+
+#include "common/base/hash.h"
+#include "common/base/text.h"
+
 namespace dynamo {
 namespace {
 
@@ -52,6 +57,20 @@ Async<> RunningMark::End() {
 
 bool RunningMark::IsRespected() const {
   return env_->clock->WallNow() < written_at_ + static_cast<WallMicros>(kBackupDeadAfter.count()) / 2;
+}
+
+Async<Status> WhileReading(const ShardContext* shard, BackupStoragePtr storage, BackupProgressPtr progress,
+                           Async<Status> work) {
+  // The same at every node, so that a resumed job takes over the mark that its interrupted attempt has left.
+  const std::string job =
+      fmt::format("{}/{}/{}", ToString(shard->topology().cluster), progress->job.backup, progress->operation_id);
+  RunningMark mark(&shard->env, std::move(storage), fmt::format("reader-{:016x}", Checksum64(job)));
+  const Status marked = co_await mark.Begin(progress->job.backup, /*reads=*/true);
+  // The folder may be one that this node can only read.
+  if (!marked) shard->env.log.Warn("backup_not_protected_from_deletion error={}", Quoted(marked.error().message));
+  const Status done = co_await std::move(work);
+  co_await mark.End();
+  co_return done;
 }
 
 }  // namespace dynamo

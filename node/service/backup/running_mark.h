@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/env/shard_env.h"
+#include "node/service/backup/backup_node.h"
 #include "node/service/backup/stored_backups.h"
 
 namespace dynamo {
@@ -34,5 +35,9 @@ class RunningMark {
   bool reads_ = false, renewing_ = false, ended_ = false;
   Event stop_, stopped_;
 };
+
+// Runs a restore or check of the job's backup under a mark. `shard` outlives the call.
+Async<Status> WhileReading(const ShardContext* shard, BackupStoragePtr storage, BackupProgressPtr progress,
+                           Async<Status> work);
 
 }  // namespace dynamo

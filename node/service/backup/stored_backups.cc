@@ -30,6 +30,7 @@ ManifestOutline OutlineOf(const peer::BackupManifest& manifest) {
                           .ring_seed = manifest.ring_seed(),
                           .began_us = manifest.began_us(),
                           .ended_us = manifest.ended_us(),
+                          .cut_us = manifest.cut().time_us(),
                           .complete = manifest.gaps().empty()};
   for (const peer::BackedUpTree& tree : manifest.trees()) {
     outline.objects += tree.objects();
@@ -61,10 +62,36 @@ bool IsIdFromBefore(std::string_view id, WallMicros time) {
   return std::ranges::equal(begin, then, alike) && begin < then;
 }
 
+Async<Status> ChangesInFile::Read(BackupStoragePtr storage, std::string name, uint64_t bytes) {
+  name_ = std::move(name);
+  Result<Bytes> stored = co_await storage->Get(name_);
+  if (!stored) co_return Fail(stored.error().code, name_ + ": " + stored.error().message);
+  content_ = *std::move(stored);
+  Result<std::vector<std::string_view>> blocks = SplitIntoBlocks(content_);
+  if (!blocks || content_.size() != bytes) co_return Fail(Errc::kCorrupt, name_ + ": cut off or damaged");
+  blocks_ = *std::move(blocks);
+  co_return Status{};
+}
+
+Result<peer::BackupRecords> ChangesInFile::Block(size_t block) const {
+  peer::BackupRecords records;
+  const Status decoded = DecodeBackupBlock(blocks_.at(block), &records);
+  if (!decoded) return Fail(decoded.error().code, name_ + ": " + decoded.error().message);
+  return records;
+}
+
 Async<Result<std::vector<std::string>>> ListFiles(BackupStoragePtr storage, std::string folder) {
   auto names = co_await storage->List(std::move(folder));
   if (!names) co_return Fail(std::move(names.error()));
   co_return FilesOfThisFolder(std::move(*names));
+}
+
+Async<Status> CheckSameFolder(BackupStoragePtr storage, std::string file) {
+  const Result<Bytes> there = co_await storage->Get(file);
+  if (there) co_return Status{};
+  if (there.error().code != Errc::kNotFound) co_return Fail(there.error().code, file + ": " + there.error().message);
+  co_return Fail(Errc::kNotFound,
+                 "it has another folder there than the node that runs the backup: mount the same one on all nodes");
 }
 
 Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage, FilesInUse* used) {

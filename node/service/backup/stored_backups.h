@@ -26,8 +26,29 @@ Async<Result<Message>> ReadBackupFile(BackupStoragePtr storage, std::string name
   co_return message;
 }
 
+// A file of changes in memory. Errors as ReadBackupFile.
+class ChangesInFile {
+ public:
+  ChangesInFile() = default;
+  ChangesInFile(const ChangesInFile&) = delete;
+  ChangesInFile& operator=(const ChangesInFile&) = delete;
+
+  // `bytes`: the size that it must have.
+  Async<Status> Read(BackupStoragePtr storage, std::string name, uint64_t bytes);
+  size_t blocks() const { return blocks_.size(); }
+  Result<peer::BackupRecords> Block(size_t block) const;
+
+ private:
+  std::string name_;
+  Bytes content_;
+  std::vector<std::string_view> blocks_;
+};
+
 // As BackupStorage::List, without the files of other backup folders inside this one.
 Async<Result<std::vector<std::string>>> ListFiles(BackupStoragePtr storage, std::string folder);
+
+// Whether this node sees a file that the node of the job has written. kNotFound: it has another folder.
+Async<Status> CheckSameFolder(BackupStoragePtr storage, std::string file);
 
 inline std::string ManifestOf(const std::string& id) { return "manifests/" + id; }
 inline std::string RunningOf(const std::string& id) { return "running/" + id; }
@@ -44,7 +65,7 @@ struct ManifestOutline {
   Bytes cluster;
   uint32_t partitions = 0;
   uint64_t ring_seed = 0;
-  WallMicros began_us = 0, ended_us = 0;
+  WallMicros began_us = 0, ended_us = 0, cut_us = 0;
   uint64_t objects = 0, bytes = 0, bytes_written = 0;
   bool complete = false;
 };

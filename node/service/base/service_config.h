@@ -106,6 +106,8 @@ struct ServiceConfig {
 
   size_t backup_index_objects = 1u << 16;  // That one index lists, or up to twice as many in an incremental backup.
   uint64_t backup_bytes_per_second = 0;    // Read by a backup, written by a restore, per shard; 0: unlimited.
+  uint64_t log_backlog_bytes = 0;          // Of changes that wait for the log or a backup; 0: by the size of the disk.
+  Duration log_round_interval = std::chrono::seconds(10), log_day = std::chrono::hours(24);  // Shorter in tests.
 };
 
 }  // namespace dynamo

@@ -40,6 +40,14 @@ WallMicros ShardContext::CorrectedWallTime() const {
   return wall - static_cast<WallMicros>(OffAt(wall).count());
 }
 
+WallMicros ShardContext::MedianWallTime() const {
+  if (2 * (view_->clocks.clocks + 1) < topology().members.size() &&
+      2 * (view_->clocks.clocks + 1) < topology().MemberIds().size())
+    return 0;
+  const WallMicros wall = env.clock->WallNow();
+  return wall - static_cast<WallMicros>(view_->clocks.Off(wall, Now()).count());
+}
+
 bool ShardContext::IsClockConfirmed() const {
   return view_->clocks.confirmed || topology().MemberIds() == std::vector{self};
 }

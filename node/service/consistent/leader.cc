@@ -218,8 +218,9 @@ Async<Status> Leader::ServeSome() {
   }
 
   DYNAMO_CHECK(term_ && term_->ballot().node == shard_->self);  // Rule 5: no call runs before the opening is decided.
-  StepBuilder step(std::move(loaded.objects), {term_->last_version(), shard_->CorrectedWallTime(),
-                                               !is_full && MajorityHasSpace(), group_->id.partition});
+  StepBuilder step(std::move(loaded.objects),
+                   {term_->last_version(), shard_->CorrectedWallTime(), !is_full && MajorityHasSpace(),
+                    group_->id.partition, term_->decided().head.tally, shard_->MedianWallTime()});
   const TimePoint began = shard_->Now();
   std::vector<Answer> results = RunCalls(*count, loaded.pages, &step);
   group_->env->OnCallsRan(began);
@@ -254,7 +255,8 @@ Async<Status> Leader::ServeSome() {
 
   Bytes writes = step.Writes(receipts, &carried_);
   const bool changes = !writes.empty();
-  Status done = co_await (changes ? DecideNext(step.last_version(), std::move(writes)) : Confirm());
+  Status done =
+      co_await (changes ? DecideNext(term_->Next(step.last_version(), step.tally()), std::move(writes)) : Confirm());
   if (done) supported_until_ = began + GroupContext::kLoyalFor;
   for (auto& [send, arrived, answer] : answers) {
     explain(arrived, &answer);
@@ -503,8 +505,7 @@ Async<Status> Leader::Confirm() {
   co_return Status{};
 }
 
-Async<Status> Leader::DecideNext(Version last, Bytes writes) {
-  const Slot next = term_->Next(last);
+Async<Status> Leader::DecideNext(Slot next, Bytes writes) {
   const Proposal proposal{next.term, {next.head, std::make_shared<const Bytes>(std::move(writes)), nullptr}};
   const auto on_lagging = [this](NodeId owner) { shard_->env.scope->Spawn(SendSlot(owner, /*needed=*/false)); };
   using enum Lane::Outcome;

@@ -92,7 +92,7 @@ class Leader {
   bool MajorityHasSpace();
 
   Async<Status> Confirm();
-  Async<Status> DecideNext(Version last, Bytes writes);
+  Async<Status> DecideNext(Slot next, Bytes writes);
   // By a Round. `needed`: the group waits for the step.
   Async<Status> Decide(Proposal proposal, bool needed);
   Async<> OnDecided(Slot step, bool is_merged);

@@ -53,8 +53,11 @@ Async<Result<Duration>> Catalog::Turn() {
 }
 
 Async<Status> Catalog::Refresh(TimePoint deadline) {
-  const Result<Records> head = co_await calls_->ReadRecord(calls_->layout().CatalogHead(), deadline);
+  std::vector<KeyName> keys{calls_->layout().CatalogHead()};
+  if (on_log_) keys.push_back(calls_->layout().StateOfLog());
+  const Result<Records> head = co_await calls_->ReadKeys(std::move(keys), deadline);
   if (!head) co_return Fail(head.error());
+  if (on_log_) on_log_(head->records.back());
   const consistent::Version changed = head->records.front().version;
   if (changed == refreshed_) co_return Status{};
   std::vector<CatalogHead::Change> changes =
@@ -154,7 +157,9 @@ Async<Result<std::map<Bytes, Task>>> Catalog::Tasks(TimePoint deadline) {
 
 Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDefinition swap, TimePoint deadline) {
   if (calls_->AreAllUpgraded()) swap.begins_changes.emplace();
-  consistent::Call call = CallOn({calls_->layout().CatalogHead(), calls_->layout().DefinitionOf(name)}, swap);
+  const Layout layout = calls_->layout();
+  consistent::Call call =
+      CallOn({layout.CatalogHead(), layout.DefinitionOf(name), layout.Fence(kCatalogPartition)}, swap);
   const consistent::Reply reply = co_await calls_->Run(Until(deadline, std::move(call)));
   if (reply) cache_.erase(name);
   co_return reply.and_then(Decode<SwapDefinition::Reply>);

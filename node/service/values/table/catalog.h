@@ -27,6 +27,8 @@ class Catalog {
   Async<Result<TablePtr>> Load(std::string name, TimePoint deadline);
   // Fills the cache after each change of the catalog, so that the tables stay usable if the catalog loses its majority.
   void KeepRefreshing() { refreshing_.Wake(kRefreshEvery); }
+  // Each refresh then also reads the state of the log, so that a cluster without a log sends no message for it.
+  void WatchLog(std::function<void(const Record&)> on_log) { on_log_ = std::move(on_log); }
   // From the cache if possible.
   Async<Result<TablePtr>> FindById(uint64_t id, TimePoint deadline);
   Async<Result<std::vector<std::string>>> List(std::string after, size_t limit, TimePoint deadline);
@@ -59,6 +61,7 @@ class Catalog {
 
   TableCalls* calls_;
   LocalShard* shard_;
+  std::function<void(const Record&)> on_log_;
   KeyLocks loading_;
   std::map<std::string, TablePtr> cache_;
   consistent::Version refreshed_ = 0;  // Of the catalog's head.

@@ -15,28 +15,31 @@ PartitionId PartitionOf(const Layout& layout, const Lock& lock) {
 
 Async<Result<bool>> ResolveTransaction(TableCalls* calls, std::vector<Lock> locks, Decision wanted,
                                        TimePoint deadline) {
-  const Result<Decision> decision = co_await DecideTransaction(calls, locks.front().transaction, wanted, deadline);
-  if (!decision) co_return Fail(decision.error());
-  if (*decision == Decision::kPending) co_return false;
+  const Result<Decided> decided = co_await DecideTransaction(calls, locks.front().transaction, wanted, deadline);
+  if (!decided) co_return Fail(decided.error());
+  const Decision decision = DecisionOf(*decided);
+  if (decision == Decision::kPending) co_return false;
   std::vector<consistent::Call> finishes;
-  for (const Lock& lock : locks) finishes.push_back(Until(deadline, CallOfFinish(calls->layout(), lock, *decision)));
+  for (const Lock& lock : locks)
+    finishes.push_back(Until(deadline, CallOfFinish(calls->layout(), lock, decision, StampOf(*decided))));
   co_return (co_await calls->RunAll(std::move(finishes))).map([] { return true; });
 }
 
 }  // namespace
 
-Async<Result<Decision>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted,
-                                          TimePoint deadline) {
-  consistent::Call call = CallOn({calls->layout().StatusOf(transaction.token)}, Decide{transaction.attempt, wanted},
-                                 wanted == Decision::kPending ? peer::GroupCall::READ : peer::GroupCall::CHANGE);
-  co_return (co_await calls->Run(Until(deadline, std::move(call)))).and_then(Decode<Decision>);
+Async<Result<Decided>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted,
+                                         TimePoint deadline, Stamp stamp) {
+  consistent::Call call =
+      CallOn({calls->layout().StatusOf(transaction.token)}, Decide{transaction.attempt, wanted, UnlessZero(stamp)},
+             wanted == Decision::kPending ? peer::GroupCall::READ : peer::GroupCall::CHANGE);
+  co_return (co_await calls->Run(Until(deadline, std::move(call)))).and_then(Decode<Decided>);
 }
 
-consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision) {
+consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision, Stamp stamp) {
   DYNAMO_CHECK(decision != Decision::kPending);  // Rule 15.
   const PartitionId partition = PartitionOf(layout, lock);
   return CallOn({layout.Fence(partition), layout.Prepared(partition, lock.transaction.attempt, lock.item)},
-                Finish{lock.transaction.attempt, lock.item, decision == Decision::kCommitted});
+                Finish{lock.transaction.attempt, lock.item, decision == Decision::kCommitted, UnlessZero(stamp)});
 }
 
 Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted, TimePoint deadline) {

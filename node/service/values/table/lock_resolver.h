@@ -8,10 +8,10 @@
 
 namespace dynamo::table {
 
-// `calls` outlives these four. kPending decides nothing, and only asks.
-Async<Result<Decision>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted,
-                                          TimePoint deadline);
-consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision);
+// `calls` outlives these four. kPending decides nothing, and only asks. `stamp`: of a commit.
+Async<Result<Decided>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted,
+                                         TimePoint deadline, Stamp stamp = 0);
+consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision, Stamp stamp = 0);
 // Removes the locks of the transactions that are decided, and returns whether there were any.
 Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted, TimePoint deadline);
 // The locks are of one partition. kUnavailable: one has stayed for the timeout of a request.

@@ -1,5 +1,7 @@
 #include "node/service/values/table/table_calls.h"
 
+#include <fmt/format.h>
+
 #include "node/env/async/shard_call.h"
 #include "node/env/async/task_group.h"
 
@@ -105,10 +107,11 @@ Async<Status> TableCalls::SweepRange(consistent::Call call) {
   co_return Status{};
 }
 
-Async<Result<Records>> TableCalls::ReadRecord(KeyName name, TimePoint deadline) {
-  consistent::Call call = Until(deadline, CallOn({std::move(name)}, Look(), peer::GroupCall::READ));
+Async<Result<Records>> TableCalls::ReadKeys(std::vector<KeyName> names, TimePoint deadline) {
+  const size_t count = names.size();
+  consistent::Call call = Until(deadline, CallOn(std::move(names), Look(), peer::GroupCall::READ));
   Result<Records> found = (co_await Run(std::move(call))).and_then(Decode<Records>);
-  if (found && found->records.size() != 1) co_return Fail(MalformedRecord());
+  if (found && found->records.size() != count) co_return Fail(MalformedRecord());
   co_return found;
 }
 
@@ -119,6 +122,51 @@ Async<Result<Records>> TableCalls::ReadRecords(Range range, TimePoint deadline, 
     if (!page || !page->records.empty() || !page->through) co_return page;
     range.KeepAfter(*page->through);
   }
+}
+
+Async<TableCalls::Seals> TableCalls::SealEach(std::map<PartitionId, Seal> seals) {
+  Seals sealed;
+  std::vector<PartitionId> asked;
+  std::vector<consistent::Call> calls;
+  for (const auto& [partition, seal] : seals) {
+    sealed[partition] = Fail(Errc::kUnavailable, "no majority of its owners is up");
+    if (!HasMajority(partition)) continue;
+    asked.push_back(partition);
+    calls.push_back(CallOn({layout().Fence(partition)}, seal));
+  }
+  const std::vector<consistent::Reply> replies = co_await RunEach(std::move(calls));
+  for (size_t i = 0; i < asked.size(); ++i) sealed[asked[i]] = replies[i].and_then(Decode<Sealed>);
+  co_return sealed;
+}
+
+Async<TableCalls::Seals> TableCalls::SealAll(Seal seal) {
+  std::map<PartitionId, Seal> seals;
+  for (PartitionId partition = 0; partition < layout().partitions(); ++partition) seals[partition] = seal;
+  return SealEach(std::move(seals));
+}
+
+Async<Result<bool>> TableCalls::LeadsHere(PartitionId partition) { co_return TermLed(partition).has_value(); }
+
+Async<bool> TableCalls::NodeLeads(PartitionId partition) {
+  const ShardIndex index = shard_->ShardOf(partition);
+  TableCalls* const there = of_shard_(index);
+  if (there == this) co_return TermLed(partition).has_value();
+  ShardWork<Result<bool>> work = [there, partition] { return there->LeadsHere(partition); };
+  co_return (co_await CallShard<Result<bool>>(shard_->env, there->shard_->env, index, NewDeadline(), std::move(work)))
+      .value_or(false);
+}
+
+Stamp HighestClock(const TableCalls::Seals& seals) {
+  Stamp highest = 0;
+  for (const auto& [partition, sealed] : seals) highest = std::max(highest, sealed ? sealed->clock : 0);
+  return highest;
+}
+
+Status CheckAllSealed(const TableCalls::Seals& seals) {
+  for (const auto& [partition, sealed] : seals) {
+    if (!sealed) return Fail(Errc::kUnavailable, fmt::format("partition {}: {}", partition, sealed.error().message));
+  }
+  return {};
 }
 
 }  // namespace dynamo::table

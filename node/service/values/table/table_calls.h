@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <vector>
 
 #include "common/base/prefix.h"
@@ -91,11 +92,19 @@ class TableCalls {
   // Repeats a call whose reply is Swept for each page of its range.
   Async<Status> SweepRange(consistent::Call call);
   // Linearizable reads. The page is empty only at the end of the range's part in its first partition.
-  Async<Result<Records>> ReadRecord(KeyName name, TimePoint deadline);
+  Async<Result<Records>> ReadRecord(KeyName name, TimePoint deadline) { return ReadKeys({std::move(name)}, deadline); }
+  Async<Result<Records>> ReadKeys(std::vector<KeyName> names, TimePoint deadline);
   Async<Result<Records>> ReadRecords(Range range, TimePoint deadline, Look look = {});
 
   // As ReadRecords, with the fence of the partition.
   Async<Result<FenceAndPage>> ReadWithFence(Range range, Look look = {});
+
+  // Seals the partitions, each with its own arguments. One without a majority fails at once.
+  using Seals = std::map<PartitionId, Result<Sealed>>;
+  Async<Seals> SealEach(std::map<PartitionId, Seal> seals);
+  Async<Seals> SealAll(Seal seal);
+  // Whether this node leads the partition, on any shard.
+  Async<bool> NodeLeads(PartitionId partition);
 
   // For a transaction with many items in the partition. Too many of those at once would use up its locks before any has
   // all that it needs. kOverloaded.
@@ -106,6 +115,7 @@ class TableCalls {
  private:
   static constexpr size_t kDeliveriesAtOnce = 128;
 
+  Async<Result<bool>> LeadsHere(PartitionId partition);
   // `reply` outlives these coroutines.
   Async<> RunInto(consistent::Call call, consistent::Reply* reply);
   Async<> DeliverInto(consistent::Call call, consistent::Reply* reply);
@@ -117,5 +127,10 @@ class TableCalls {
   std::deque<Scope::Ticket> waiting_relays_;
   KeyLocks turns_{shard_->env.scope, shard_->config->key_waiters_max};
 };
+
+// Of the partitions that have answered.
+Stamp HighestClock(const TableCalls::Seals& seals);
+// The error of one partition that has not answered.
+Status CheckAllSealed(const TableCalls::Seals& seals);
 
 }  // namespace dynamo::table

@@ -4,6 +4,7 @@
 
 #include "node/core/table/procedures.h"
 #include "node/protocol/protocol_versions.h"
+#include "node/service/values/table/backlog_limit.h"
 #include "node/service/values/table/floors.h"
 #include "node/service/values/table/items.h"
 #include "node/service/values/table/lock_resolver.h"
@@ -22,6 +23,11 @@ constexpr Duration kTasksAwaitedFor = std::chrono::seconds(2), kLookAtTasksEvery
 
 constexpr size_t kUnpaidSweepBytesMax = 1u << 20;
 
+Result<Item> ItemOfObject(std::string_view object) {
+  const Result<Bytes> value = ValueOfObject(object);
+  return value.and_then(DecodeStoredItem).map([](const StoredItem& stored) { return Item(stored.item); });
+}
+
 }  // namespace
 
 struct Tables::Parts {
@@ -30,6 +36,7 @@ struct Tables::Parts {
         catalog(&calls),
         sizes(shard, &catalog),
         floors(&calls),
+        backlog(&calls),
         parked(shard->env.metrics->gauge(
             "dynamo_table_parked_targets",
             "Number of queues in which changes wait for a partition of a global index or a stream.",
@@ -47,6 +54,7 @@ struct Tables::Parts {
   Catalog catalog;
   TableSizes sizes;
   Floors floors;
+  BacklogLimit backlog;
   size_t unpaid_sweep_bytes = 0, tail_bytes = 0;
 
   Gauge& parked;
@@ -96,6 +104,10 @@ void Tables::Connect(std::function<Tables*(ShardIndex)> of_shard, ChangeTopology
   change_topology_ = std::move(change_topology);
 }
 
+TableCalls* Tables::calls() const { return &parts_->calls; }
+
+Catalog* Tables::catalog() const { return &parts_->catalog; }
+
 // ---- Jobs
 
 void Tables::OnView() {
@@ -135,6 +147,7 @@ void Tables::Review() {
     parked += static_cast<int64_t>(jobs.relay.parked_targets());
     oldest = std::max(oldest, jobs.locks.age());
   }
+  parts_->backlog.Review();
   parts_->parked.Set(parked);
   parts_->lock_age.Set(std::chrono::duration_cast<std::chrono::seconds>(oldest).count());
   parts_->delay.Set(std::chrono::duration_cast<std::chrono::seconds>(longest).count());
@@ -160,7 +173,10 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
     };
   }
   surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
+  surroundings.backlog_max = parts_->backlog.PartitionMax();
   consistent::Reply reply = RunProcedure(arguments, view, &surroundings);
+  if (surroundings.backlog)
+    parts_->backlog.OnBacklog(PartitionIn(names[0].bucket, names[0].key), *surroundings.backlog);
   parts_->unpaid_sweep_bytes += surroundings.swept_bytes;
   if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
   if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
@@ -240,10 +256,13 @@ Async<Status> Tables::CreateType() {
                  "cannot create the bucket type tables: " + (epoch ? "timeout" : epoch.error().message));
 }
 
+Async<Status> Tables::EnsureType() {
+  const Status there = co_await parts_->catalog.CheckType();
+  co_return !there && there.error().code == Errc::kNotFound ? co_await CreateType() : there;
+}
+
 Async<Result<Definition>> Tables::Create(Definition definition, TimePoint deadline) {
-  Status ready = co_await parts_->catalog.CheckType();
-  if (!ready && ready.error().code == Errc::kNotFound) ready = co_await CreateType();
-  if (!ready) co_return Fail(std::move(ready.error()));
+  if (Status ready = co_await EnsureType(); !ready) co_return Fail(std::move(ready.error()));
   DrawIds(&definition.schema);
   definition.created_us = shard_->CorrectedWallTime();
   const auto stored = co_await parts_->catalog.Swap(definition.name, SwapDefinition{0, definition}, deadline);
@@ -299,7 +318,8 @@ Async<Result<ItemPage>> Tables::Read(TablePtr table, PageRequest request, TimePo
 Async<> Tables::Expire(KeyPtr key) {
   const TimePoint deadline = NewDeadline();
   const Result<TablePtr> table = co_await parts_->catalog.FindById(IdOf(key->key.bucket), deadline);
-  if (!table) co_return;
+  // Rule R12: a later change in the log may renew the item.
+  if (!table || (*table)->definition.state == State::kCreating) co_return;
   consistent::Call call =
       CallOn({{key->key.bucket, key->key.key}},
              WriteItem{.kind = WriteItem::Kind::kExpire, .item = {}, .expired_by = shard_->CorrectedWallTime()});
@@ -308,7 +328,7 @@ Async<> Tables::Expire(KeyPtr key) {
   if (written && written->outcome == Written::Outcome::kDone) parts_->expired.Add();
 }
 
-Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes object) {
+Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes key, Bytes object, Stamp stamp) {
   const TimePoint deadline = NewDeadline();
   const Result<TablePtr> table = co_await parts_->catalog.FindById(table_id, deadline);
   if (!table)
@@ -316,11 +336,14 @@ Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes object) {
   const auto fail = [&table](const Error& why) {
     return Fail(why.code, fmt::format("an item of table {}: {}", (*table)->definition.name, why.message));
   };
-  const Result<Bytes> value = ValueOfObject(object);
-  const Result<StoredItem> stored = value.and_then(DecodeStoredItem);
-  if (!stored) co_return fail(stored.error());
-  if (!MeasureItem(stored->item)) co_return fail(NestedTooDeeply());
-  WriteItem write{WriteItem::Kind::kRestore, Item(stored->item)};
+  const bool deletes = object.empty();
+  Result<Item> item = stamp == 0 ? ItemOfObject(object)
+                      : deletes  ? KeyAttributesOf((*table)->schema().key, key)
+                                 : std::move(object);
+  if (!item) co_return fail(item.error());
+  if (!MeasureItem(*item)) co_return fail(NestedTooDeeply());
+  WriteItem write{WriteItem::Kind::kRestore, *std::move(item)};
+  if (stamp != 0) write.replayed = {stamp, deletes};
   const Result<Written> written = co_await WriteOne(&parts_->catalog, *table, std::move(write), deadline);
   if (!written) co_return fail(written.error());
   if (written->outcome == Written::Outcome::kIndexesBehind)

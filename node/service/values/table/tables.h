@@ -13,6 +13,9 @@
 
 namespace dynamo::table {
 
+class Catalog;
+class TableCalls;
+
 class Tables final : public TableHandler {
  public:
   // Both outlive it.
@@ -51,8 +54,15 @@ class Tables final : public TableHandler {
 
   // Deletes the item as a client would, if it has expired by the current definition. Otherwise corrects its expiry.
   Async<> Expire(KeyPtr key);
-  // Puts an object of a backup into the table. Errors as RestoredKeys::Restore.
-  Async<Result<RestoreOutcome>> Restore(uint64_t table_id, Bytes object);
+  // Applies a record of a backup or of the log to the table. The other arguments are those of peer::BackupRecord.
+  // Errors as RestoredKeys::Restore.
+  Async<Result<RestoreOutcome>> Restore(uint64_t table_id, Bytes key, Bytes object, Stamp stamp);
+
+  // For backups and the log.
+  TableCalls* calls() const;
+  Catalog* catalog() const;
+  // Creates the bucket type for tables if the cluster lacks it.
+  Async<Status> EnsureType();
 
   // For backups: the ids of the active tables, and whether a restore has created them. The type of tables exists.
   Async<Result<std::map<uint64_t, bool>>> ActiveTables();

@@ -97,6 +97,7 @@ class Transaction {
     if (status->request_hash != hash_) co_return Transacted{Outcome::kOtherRequest};
     if (!status->committed) co_return Transacted{Outcome::kInProgress};
     id_.attempt = status->attempt;
+    stamp_ = status->stamp.value_or(0);
     co_return co_await ApplyAll(Outcome::kRepeated);
   }
 
@@ -184,7 +185,10 @@ class Transaction {
       DYNAMO_CHECK(std::ranges::all_of(writes_, [this](const TableWrite& each) {
         return each.write.part_of && each.write.part_of->transaction == id_;
       }));
-      const Result<Decision> decision = co_await DecideTransaction(calls_, id_, Decision::kCommitted, deadline_);
+      // Rule R2.
+      for (const Result<Written>& result : results_) stamp_ = std::max(stamp_, result->prepared.value_or(0));
+      const Result<Decision> decision =
+          (co_await DecideTransaction(calls_, id_, Decision::kCommitted, deadline_, stamp_)).map(DecisionOf);
       if (decision == Decision::kCommitted) co_return co_await ApplyAll(Transacted::Outcome::kCommitted);
       // Rule 15: the transaction may have committed, so its locks are left to their leaders.
       if (!decision && decision.error().effect != Effect::kNone)
@@ -263,7 +267,7 @@ class Transaction {
   Async<Result<Transacted>> ApplyAll(Transacted::Outcome outcome) {
     std::vector<consistent::Call> finishes;
     for (const KeyName& name : names_)
-      finishes.push_back(CallOfFinish(calls_->layout(), LockOf(id_, name), Decision::kCommitted));
+      finishes.push_back(CallOfFinish(calls_->layout(), LockOf(id_, name), Decision::kCommitted, stamp_));
     const Status applied = co_await calls_->RunAll(std::move(finishes));
     if (!applied)
       co_return Fail(Errc::kTimeout,
@@ -293,6 +297,7 @@ class Transaction {
   std::vector<KeyName> names_;
   std::vector<Result<Written>> results_;  // kDone also for the writes that were not tried after a failure.
   TransactionId id_;
+  Stamp stamp_ = 0;    // Of the commit.
   uint64_t hash_ = 0;  // Of the request. 0: it has no token.
   std::optional<consistent::Version> turn_of_token_;
   std::optional<KeyLocks::Guard> turn_in_partition_;

@@ -1,0 +1,40 @@
+// The change of one item, and what follows from the item alone: its expiry, and what its indexes and its writer get.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "node/core/table/calls.h"
+
+namespace dynamo::table {
+
+inline constexpr uint64_t kMicrosOfSecond = 1'000'000;
+
+// All that a write stores. A transaction keeps it until its decision.
+struct ItemChange {
+  Bytes bucket, key;
+  Item item;  // Empty: it is deleted.
+  uint64_t expiry_seconds = 0;
+  std::vector<IndexChange> local = {}, relayed = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.bucket, self.key, self.item, self.expiry_seconds, self.local, self.relayed);
+  }
+};
+
+// An upper bound for the values that the change writes: the item, its local entries, and the entry of the feed.
+size_t BytesOf(const ItemChange& change);
+
+// In seconds. 0: never.
+uint64_t ExpiryOf(const Schema& schema, std::string_view item, WallMicros now);
+
+// The attributes that the write asks for.
+Item Returned(const WriteItem& write, std::string_view before, std::string_view after);
+
+// The attributes that any index names, so that a wide item is searched once and not for each index.
+std::vector<Path> IndexedPaths(const Schema& schema);
+
+// The attributes that the changes project.
+Item NeededBy(const std::vector<IndexChange>& changes, std::string_view item);
+
+}  // namespace dynamo::table

@@ -1,0 +1,57 @@
+#include "node/core/table/seals.h"
+
+namespace dynamo::table {
+namespace {
+
+uint64_t BacklogOfReader(const FeedCursor& cursor, const consistent::Tally& tally) {
+  return cursor.lease ? tally.logged_bytes - std::min(tally.logged_bytes, cursor.lease->logged_bytes) : 0;
+}
+
+// Rule R6: a transaction that holds a lock may still be finished with the lock's stamp.
+Stamp ClosedStamp(const Fence& fence, Stamp clock) {
+  Stamp closed = clock;
+  for (const Lock& lock : fence.locks) closed = std::min(closed, lock.stamp.value_or(1) - 1);
+  return closed;
+}
+
+}  // namespace
+
+uint64_t BacklogOf(const Fence& fence, const consistent::Tally& tally) {
+  uint64_t most = 0;
+  for (const FeedCursor& cursor : fence.cursors) most = std::max(most, BacklogOfReader(cursor, tally));
+  return most;
+}
+
+bool DropFailedReaders(const consistent::View& view, uint64_t backlog_max, Fence* fence) {
+  return std::erase_if(fence->cursors, [&](const FeedCursor& cursor) {
+           return cursor.lease && (cursor.lease->until_us < view.median_time() ||
+                                   IsAcrossLoss(VersionOfEntry(cursor.through), view.version()) ||
+                                   BacklogOfReader(cursor, view.tally()) > backlog_max);
+         }) > 0;
+}
+
+Sealed ApplySeal(const Seal& seal, const Layout& layout, uint32_t partition, uint64_t backlog_max,
+                 consistent::View* view, Fence* fence) {
+  view->RaiseClock(std::max({Stamp{1}, seal.least, view->median_time()}));
+  const FeedMark end{view->version(), view->tally().logged_bytes};
+  const auto is_own = [&seal](const FeedCursor& cursor) { return cursor.lease && cursor.reader == seal.reader; };
+  std::vector<FeedCursor>& cursors = fence->cursors;
+  if (seal.action == Seal::Action::kEnd) std::erase_if(cursors, is_own);
+  if (seal.action == Seal::Action::kBegin && seal.reader != FeedCursor::kRelay && std::ranges::none_of(cursors, is_own))
+    cursors.push_back({seal.reader, EndOfVersion(layout, partition, end.version), FeedLease{end.logged_bytes}});
+  if (const auto own = std::ranges::find_if(cursors, is_own); own != cursors.end()) {
+    own->lease->until_us = std::max(view->median_time(), view->now()) + seal.lease_us;
+    if (seal.passed && seal.passed->version > VersionOfEntry(own->through)) {
+      own->through = EndOfVersion(layout, partition, seal.passed->version);
+      own->lease->logged_bytes = seal.passed->logged_bytes;
+    }
+  }
+  DropFailedReaders(*view, backlog_max, fence);
+
+  Sealed sealed{std::nullopt, end, view->tally().clock, ClosedStamp(*fence, view->tally().clock)};
+  if (const auto own = std::ranges::find_if(cursors, is_own); own != cursors.end())
+    sealed.cursor = {VersionOfEntry(own->through), own->lease->logged_bytes};
+  return sealed;
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,86 @@
+// The files of the log of tables, and all decisions that follow from them: the window, the base and the changes of a
+// cut, and what retention keeps. docs/dev/recovery.md has the rules. URL/log is a backup folder, which has the bases
+// and
+//
+//   changes/F/ROUND-X-1    BackupRecords with changes, one block after another; X is random
+//   rounds/F/ROUND-X       a LogRound; F is the same for kRoundsOfAFolder rounds, because a listing has no pages
+//   pins/ID                a LogPin
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/base/time.h"
+#include "node/protocol/backup.pb.h"
+
+namespace dynamo {
+
+inline constexpr uint64_t kRoundsOfAFolder = 360;
+
+// The backup folder of the log in `url`.
+std::string LogUrlOf(std::string_view url);
+// `kind`: "rounds" or "changes".
+std::string LogFolderOf(std::string_view kind, uint64_t folder);
+std::string RoundFileOf(std::string_view kind, uint64_t round, uint64_t random);
+std::string NewBaseId(uint64_t first_round, uint64_t random);
+// Of a round's file, or of the manifest of a base. nullopt: the name is of something else.
+std::optional<uint64_t> RoundInName(std::string_view name);
+
+std::string NewPinId(WallMicros now, uint64_t random);
+bool IsPinId(std::string_view id);
+inline std::string PinFileOf(const std::string& id) { return "pins/" + id; }
+
+// As RFC 3339, in UTC, with milliseconds.
+std::string FormatLogTime(WallMicros time);
+
+// ---- The state
+
+// `closed`: the lowest closed stamp of all partitions after the round.
+void AddRound(const peer::LogRound& round, uint64_t closed, peer::LogState* state);
+// The reader's rounds end. The next reader continues no present base.
+void EndReader(peer::LogState* state);
+
+// Whether the present reader continues the last base.
+bool IsCurrent(const peer::LogState& state);
+// The times that can be restored, with both ends, the oldest first.
+std::vector<std::pair<WallMicros, WallMicros>> WindowOf(const peer::LogState& state);
+// nullptr: the window lacks the time, or no base reaches the pin's cut.
+const peer::LogBase* BaseFor(const peer::LogState& state, WallMicros time);
+const peer::LogBase* BaseFor(const peer::LogState& state, const peer::LogPin& pin);
+
+bool NeedsBase(const peer::LogState& state, WallMicros now, Duration day);
+
+// Rule R14. Removes the bases that have nothing since `window_begins`, except for the last one and those that are
+// `needed` by id. Returns whether the state has changed.
+bool Retain(WallMicros window_begins, const std::set<std::string>& needed, peer::LogState* state);
+// Whether a base or a later one may need the rounds in the folder.
+bool IsFolderNeeded(const peer::LogState& state, uint64_t folder);
+
+// ---- Cuts
+
+// Extends the cut of a base by the rounds that follow it (rules R10 and R11).
+class CutExtension {
+ public:
+  // `cut`: from the manifest of `base`. Either the stamp is given, or it is 0 and follows from the time.
+  // `last_time_us`: of the log's last round.
+  CutExtension(const peer::LogBase& base, peer::TableCut cut, uint64_t stamp, WallMicros time_us,
+               WallMicros last_time_us);
+
+  // The rounds come in the order of their numbers.
+  void Add(const peer::LogRound& round);
+  bool is_whole() const;
+  // kCorrupt: the rounds so far lack changes.
+  Result<peer::TableCut> Finish() &&;
+
+ private:
+  uint64_t reader_, base_stamp_;
+  WallMicros last_time_us_;
+  peer::TableCut cut_;  // Its versions are those up to which there is no gap.
+  std::vector<uint64_t> closed_;
+};
+
+}  // namespace dynamo

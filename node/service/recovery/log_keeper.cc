@@ -1,0 +1,58 @@
+#include "node/service/recovery/log_keeper.h"
+
+#include "node/service/values/table/tables.h"
+
+namespace dynamo {
+
+LogStatus StatusOfLog(const peer::LogState& state, WallMicros now) {
+  LogStatus status;
+  if (state.url().empty()) return status;
+  status.url = state.url();
+  status.days = state.days();
+  status.window = IntervalsOf(state);
+  status.is_current = IsCurrent(state) && !status.window.empty();
+  const WallMicros latest = status.window.empty() ? state.started_us() : status.window.back().latest_us;
+  status.lag = Duration(now - std::min(now, latest));
+  status.ahead = Duration(state.ahead_us());
+  status.backlog_bytes = state.backlog_bytes();
+  status.error = state.round_error().empty() ? state.base_error() : state.round_error();
+  status.restore_error = state.restore_error();
+  return status;
+}
+
+LogKeeper::LogKeeper(const BackupNode* node, LogRecord* record, Backups::RunRestore restore)
+    : shard_(node->shard),
+      record_(record),
+      rounds_(node, record, [this] { bases_.OnRound(); }),
+      bases_(node, record, [this] { rounds_.Hurry(); }),
+      restores_(node, record, std::move(restore)),
+      lag_(shard_->env.metrics->gauge("dynamo_table_log_lag_seconds",
+                                      "Age of the latest time to which the log can restore tables; 0 without a log.")),
+      ahead_(shard_->env.metrics->gauge("dynamo_table_log_ahead_seconds",
+                                        "Time by which the stamps of changes are ahead of the members' clocks.")),
+      holes_(shard_->env.metrics->gauge("dynamo_table_log_holes",
+                                        "Number of holes in the window of the log, with one that has not ended.")),
+      current_(shard_->env.metrics->gauge("dynamo_table_log_current",
+                                          "0 while the log waits for a base, as it does in a hole; otherwise 1.")) {
+  current_.Set(1);
+  node->tables->catalog()->WatchLog([this](const table::Record& read) { OnRecord(read); });
+}
+
+void LogKeeper::OnRecord(const table::Record& record) {
+  if (!record_->OnRead(record) || record.value.empty()) return;
+  rounds_.Wake();
+  bases_.OnState();
+  restores_.Wake();
+  if (!std::exchange(measures_, true))
+    Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Measure(); });
+}
+
+void LogKeeper::Measure() {
+  const LogStatus status = StatusOfLog(record_->last_seen(), TimeOfCuts(*shard_));
+  lag_.Set(std::chrono::duration_cast<std::chrono::seconds>(status.lag).count());
+  ahead_.Set(std::chrono::duration_cast<std::chrono::seconds>(status.ahead).count());
+  holes_.Set(std::ssize(status.window) - (status.is_current ? 1 : 0));
+  current_.Set(status.url.empty() || status.is_current ? 1 : 0);
+}
+
+}  // namespace dynamo

@@ -1,0 +1,31 @@
+// The jobs of the log and its metrics, on shard 0. Nothing runs here in a cluster that has never had a log.
+#pragma once
+
+#include "node/env/handler/recovery_handler.h"
+#include "node/service/recovery/log_bases.h"
+#include "node/service/recovery/table_restores.h"
+
+namespace dynamo {
+
+LogStatus StatusOfLog(const peer::LogState& state, WallMicros now);
+
+class LogKeeper {
+ public:
+  // The pointers outlive it, and are of shard 0.
+  LogKeeper(const BackupNode* node, LogRecord* record, Backups::RunRestore restore);
+
+ private:
+  // After each refresh of the catalog.
+  void OnRecord(const table::Record& record);
+  void Measure();
+
+  ShardContext* shard_;
+  LogRecord* record_;
+  LogRounds rounds_;
+  LogBases bases_;
+  TableRestores restores_;
+  Gauge &lag_, &ahead_, &holes_, &current_;
+  bool measures_ = false;
+};
+
+}  // namespace dynamo

@@ -1,0 +1,44 @@
+// Serves the APIs' requests about the log of tables on one shard. The jobs are in log_keeper.h.
+#pragma once
+
+#include "node/env/handler/recovery_handler.h"
+#include "node/service/backup/stored_backups.h"
+#include "node/service/recovery/log_record.h"
+#include "node/service/values/table/tables.h"
+
+namespace dynamo {
+
+class Recovery final : public RecoveryHandler {
+ public:
+  // `tables` outlives it.
+  explicit Recovery(table::Tables* tables)
+      : tables_(tables), shard_(tables->calls()->shard()), record_(tables->catalog()) {}
+
+  LogRecord* record() { return &record_; }
+
+  Async<Result<LogStatus>> ReadLog() override;
+  LogStatus LastSeenLog() const override;
+  Async<Result<LogStatus>> SetLog(LogSettings settings) override;
+  Async<Result<Pin>> CreatePin(std::string name, table::TablePtr table, table::TableSize size) override;
+  Async<Result<Pin>> LoadPin(std::string id) override;
+  Async<Result<std::vector<Pin>>> ListPins() override;
+  Async<Status> DeletePin(std::string id) override;
+  Async<Result<table::Definition>> StartRestore(TableRestore restore) override;
+
+ private:
+  struct RunningLog {
+    peer::LogState state;
+    BackupStoragePtr storage;
+  };
+  Async<Result<RunningLog>> OpenRunningLog();
+  // Makes the folder this cluster's.
+  Async<Status> ClaimFolder(LogSettings settings);
+  // Rule R13. Sets the cut and its time.
+  Async<Status> ChooseCut(peer::LogPin* pin);
+
+  table::Tables* tables_;
+  LocalShard* shard_;
+  LogRecord record_;
+};
+
+}  // namespace dynamo
