@@ -374,6 +374,7 @@ spec:
                     backup-s3-region: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-s3-ca-file: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-s3-encryption: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    backup-log-backlog-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     tls-client-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     tls-site-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
