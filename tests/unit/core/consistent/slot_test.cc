@@ -37,6 +37,13 @@ TEST(GroupSlot, IsDecodedOnlyWhenWhole) {
   EXPECT_FALSE(DecodeSlot(EncodeSlot({{}, {1, 30, 20, 10}})));
 }
 
+TEST(GroupSlot, HasTheFormatOfRelease020UntilItsClockStarts) {
+  Slot slot = SlotAt(1, 2);
+  EXPECT_EQ(EncodeSlot(slot), "\1\1\1\7\2\12\24\36");
+  slot.head.tally = {1'800'000'000'000'000, 5};
+  EXPECT_EQ(DecodeSlot(EncodeSlot(slot)).value(), slot);
+}
+
 TEST(GroupTerm, TrustsCopiesOfItsOpeningStepAndFetchedOnes) {
   Term term(SlotAt(2, 7), /*loss_epoch=*/0);
   EXPECT_TRUE(term.Trusts({1, 1}, 21));
