@@ -23,13 +23,17 @@ from harness.nodes import Cluster
 
 ADDRESS = "127.0.70.1"
 # Dynoxide lacks these operations; dynamodb_cases.py sends them.
-NOT_GENERATED = {"DescribeContinuousBackups", "DescribeLimits", "DescribeEndpoints"}
+NOT_GENERATED = {"DescribeLimits", "DescribeEndpoints"}
 # These report that a feature is off, or switch it off; dynamodb_reference.py sends them.
 OF_FEATURES_THAT_ARE_OFF = {
     "GetResourcePolicy", "DeleteResourcePolicy", "DescribeContributorInsights", "ListContributorInsights", "UpdateContributorInsights",
-    "UpdateContinuousBackups", "DescribeKinesisStreamingDestination", "ListBackups", "DescribeBackup", "DeleteBackup", "ListExports",
-    "DescribeExport", "ListImports", "DescribeImport", "ListGlobalTables", "DescribeGlobalTable", "DescribeGlobalTableSettings",
-    "DescribeTableReplicaAutoScaling",
+    "DescribeKinesisStreamingDestination", "ListExports", "DescribeExport", "ListImports", "DescribeImport", "ListGlobalTables",
+    "DescribeGlobalTable", "DescribeGlobalTableSettings", "DescribeTableReplicaAutoScaling",
+}  # fmt: skip
+# Dynoxide lacks these, too; dynamodb_recovery.py sends them.
+OF_RECOVERY = {
+    "UpdateContinuousBackups", "DescribeContinuousBackups", "RestoreTableToPointInTime", "RestoreTableFromBackup", "CreateBackup",
+    "DescribeBackup", "ListBackups", "DeleteBackup",
 }  # fmt: skip
 ELEMENT, ENTRY = "[]", "any"
 Path = tuple[str, ...]
@@ -62,7 +66,7 @@ def only(path: Path, value: Any) -> Any:
 
 def faults_of(operation: Any, generated: list[Any], node: TableClient) -> Iterator[str]:
     name = operation.name
-    if not generated:
+    if not generated and name not in OF_RECOVERY:
         refused = node.send(name, {}).get("message") == f"{name} is not supported"
         if refused == (name in NOT_GENERATED | OF_FEATURES_THAT_ARE_OFF):
             yield f"{name} is refused" if refused else f"{name} is neither generated nor refused by name"
@@ -70,7 +74,7 @@ def faults_of(operation: Any, generated: list[Any], node: TableClient) -> Iterat
     for path, kind in parameters(operation.input_shape):
         if path[0] in NOT_OFFERED.get(name, ()) and len(path) > 1:
             continue
-        if not any(has(request, path) for request in generated):
+        if generated and not any(has(request, path) for request in generated):
             yield f"the generator lacks {name} {'.'.join(path)}"
         if kind == "AttributeValue":  # The node reads values only after the other parameters are valid.
             continue

@@ -14,7 +14,8 @@ std::string_view NamespaceOf(std::string_view type) {
   if (type == "ThrottlingException") return "com.amazon.coral.availability";
   for (const std::string_view own :
        {"Conditional", "Resource", "Limit", "Provisioned", "Internal", "Table", "Transaction", "Idempotent",
-        "Duplicate", "Expired", "Trimmed", "Policy", "Backup", "Export", "Import", "GlobalTable"}) {
+        "Duplicate", "Expired", "Trimmed", "Policy", "Backup", "Export", "Import", "GlobalTable", "ContinuousBackups",
+        "PointInTime", "InvalidRestoreTime"}) {
     if (type.starts_with(own)) return "com.amazonaws.dynamodb.v20120810";
   }
   return "com.amazon.coral.service";

@@ -2,6 +2,7 @@
 // passed the check of its shape. An operation that fails with kInvalidArgument or kNotFound has changed nothing.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "node/api/dynamodb/request.h"
@@ -76,13 +77,28 @@ Async<Answer> DescribeLimits(Request* request);
 Async<Answer> DescribeEndpoints(Request* request);
 // The table that the first member of the request names. `manages`: the user needs more than to see the table.
 Async<Result<table::TablePtr>> LoadNamed(Request* request, bool manages);
+using DefinitionChange = std::function<Status(table::Definition*, json::value* settings)>;
+// Changes that table. Repeats the change while others change the definition, too.
+Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionChange change);
+Status CheckEncryption(const Request& request, Parameter specification);
+// An answer with one member.
+std::string Wrapped(std::string_view name, const json::value& value);
 
-// absent_features.cc. The first three serve the question, and the operation that switches the feature off.
-Async<Answer> ContinuousBackups(Request* request);
+// backup_operations.cc
+Async<Answer> DescribeContinuousBackups(Request* request);
+Async<Answer> UpdateContinuousBackups(Request* request);
+Async<Answer> RestoreTableToPointInTime(Request* request);
+Async<Answer> RestoreTableFromBackup(Request* request);
+Async<Answer> CreateBackup(Request* request);
+Async<Answer> DescribeBackup(Request* request);
+Async<Answer> DeleteBackup(Request* request);
+Async<Answer> ListBackups(Request* request);
+
+// absent_features.cc. The first two serve the question, and the operation that switches the feature off.
 Async<Answer> ContributorInsights(Request* request);
 Async<Answer> ResourcePolicy(Request* request);
 Async<Answer> DescribeKinesisStreamingDestination(Request* request);
-// For the lists and the descriptions of backups, exports, imports and global tables.
+// For the lists and the descriptions of exports, imports and global tables.
 Async<Answer> ListNothing(Request* request);
 Async<Answer> FindNothing(Request* request);
 

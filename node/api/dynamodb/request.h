@@ -65,6 +65,9 @@ class Request {
   std::string ArnOfStream(std::string_view table, const std::string& label) const {
     return ArnOf(table) + "/stream/" + label;
   }
+  std::string ArnOfBackup(std::string_view table, std::string_view pin) const {
+    return (ArnOf(table) + "/backup/").append(pin);
+  }
   WallMicros now() const;
 
   // Each of the three permissions lets a user see a table's definition.

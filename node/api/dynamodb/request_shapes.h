@@ -319,22 +319,46 @@ inline constexpr ShapeMember kTagResource[] = {{"ResourceArn", &kResource, kRequ
 inline constexpr ShapeMember kUntagResource[] = {{"ResourceArn", &kResource, kRequired}, {"TagKeys", &kTagKeys}};
 inline constexpr ShapeMember kListTagsOfResource[] = {{"ResourceArn", &kResource, kRequired}, {"NextToken", &kText}};
 
-// ---- Features that are off
+// ---- Backups and point-in-time recovery
 
-inline constexpr Shape kInsightsAction = Choice("ENABLE, DISABLE");
+inline constexpr Shape kRecoveryDays{kInteger, 1, 35}, kDate{kTime}, kPlainName{kName, 3, 255},
+    kBackupArn{kString, 37, 1024}, kListedBackups{kInteger, 1, 100};
+inline constexpr Shape kBackupType = Choice("USER, SYSTEM, AWS_BACKUP, ALL");
 inline constexpr ShapeMember kOfRecovery[] = {{"PointInTimeRecoveryEnabled", &kFlag, kRequired},
-                                              {"RecoveryPeriodInDays", &kNumber}};
+                                              {"RecoveryPeriodInDays", &kRecoveryDays}};
 inline constexpr Shape kRecovery = Structure("PointInTimeRecoverySpecification", kOfRecovery);
 inline constexpr ShapeMember kUpdateContinuousBackups[] = {kOnlyTable[0],
                                                            {"PointInTimeRecoverySpecification", &kRecovery, kRequired}};
+inline constexpr ShapeMember kCreateBackup[] = {kOnlyTable[0], {"BackupName", &kPlainName, kRequired}};
+inline constexpr ShapeMember kOnlyBackup[] = {{"BackupArn", &kBackupArn, kRequired}};
+inline constexpr ShapeMember kListBackups[] = {{"TableName", &kTableName},
+                                               {"Limit", &kListedBackups},
+                                               {"TimeRangeLowerBound", &kDate},
+                                               {"TimeRangeUpperBound", &kDate},
+                                               {"ExclusiveStartBackupArn", &kBackupArn},
+                                               {"BackupType", &kBackupType}};
+inline constexpr ShapeMember kOfRestores[] = {
+    {"TargetTableName", &kPlainName, kRequired},       {"BillingModeOverride", &kBillingMode},
+    {"GlobalSecondaryIndexOverride", &kGlobalIndexes}, {"LocalSecondaryIndexOverride", &kLocalIndexes},
+    {"ProvisionedThroughputOverride", &kProvisioned},  {"OnDemandThroughputOverride", &kOnDemand},
+    {"SSESpecificationOverride", &kEncryption},        {"VectorIndexOverride", &kRefused}};
+inline constexpr auto kRestoreTableFromBackup = Joined(kOnlyBackup, kOfRestores);
+inline constexpr auto kRestoreTableToPointInTime = Joined({{"SourceTableArn", &kTableName},
+                                                           {"SourceTableName", &kPlainName},
+                                                           {"UseLatestRestorableTime", &kFlag},
+                                                           {"RestoreDateTime", &kDate}},
+                                                          kOfRestores);
+
+// ---- Features that are off
+
+inline constexpr Shape kInsightsAction = Choice("ENABLE, DISABLE");
 inline constexpr ShapeMember kDescribeContributorInsights[] = {kOnlyTable[0], {"IndexName", &kIndexName}};
 inline constexpr auto kUpdateContributorInsights =
     Joined(kDescribeContributorInsights,
            {{"ContributorInsightsAction", &kInsightsAction, kRequired}, {"ContributorInsightsMode", &kText}});
 inline constexpr ShapeMember kGetResourcePolicy[] = {{"ResourceArn", &kResource, kRequired}};
 inline constexpr ShapeMember kDeleteResourcePolicy[] = {kGetResourcePolicy[0], {"ExpectedRevisionId", &kText}};
-inline constexpr ShapeMember kOnlyBackup[] = {{"BackupArn", &kText, kRequired}},
-                             kOnlyExport[] = {{"ExportArn", &kText, kRequired}},
+inline constexpr ShapeMember kOnlyExport[] = {{"ExportArn", &kText, kRequired}},
                              kOnlyImport[] = {{"ImportArn", &kText, kRequired}},
                              kOnlyGlobalTable[] = {{"GlobalTableName", &kIndexName, kRequired}};
 

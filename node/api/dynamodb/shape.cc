@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
+#include <cmath>
 #include <vector>
 
 #include "common/base/text.h"
@@ -21,6 +22,7 @@ std::string_view ScalarClassOf(ShapeKind kind) {
   return kind <= ShapeKind::kTable     ? "String"
          : kind == ShapeKind::kBoolean ? "Boolean"
          : kind == ShapeKind::kInteger ? "Integer"
+         : kind == ShapeKind::kTime    ? "Date"
                                        : "Long";
 }
 
@@ -99,6 +101,7 @@ class ShapeCheck {
     if (value.is_string()) CheckText(at, value.get_string());
     if (value.is_number()) {
       constexpr double kLargest = 9e18;
+      if (shape.kind == ShapeKind::kTime) value = 1000 * std::round(1000 * value.to_number<double>());
       if (!value.is_int64()) value = static_cast<int64_t>(std::clamp(value.to_number<double>(), -kLargest, kLargest));
       CheckBounds(at, "value", value.get_int64());
     }

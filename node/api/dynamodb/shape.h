@@ -13,13 +13,15 @@ namespace dynamo::dynamodb {
 struct ShapeMember;
 
 struct Shape {
-  // kName: of an index. kTable: the same, or an ARN. kValue: an attribute's, which ReadValue checks.
+  // kName: of an index. kTable: the same, or an ARN. kValue: an attribute's, which ReadValue checks. kTime: seconds
+  // since 1970.
   enum class Kind : uint8_t {
     kString,
     kName,
     kTable,
     kBoolean,
     kInteger,
+    kTime,
     kLong,
     kList,
     kMap,
@@ -49,7 +51,7 @@ struct ShapeMember {
 // SerializationException: the value has another JSON type. Does not look into the value.
 Status CheckType(const Shape& shape, const json::value& value);
 // The same for all members, and then ValidationException for all violated constraints. Ignores unknown members, and
-// makes all numbers integers.
+// makes all numbers integers. A time becomes microseconds, with the precision of a millisecond.
 Status CheckShape(const Shape& shape, json::value* request);
 
 // The name in "arn:aws:dynamodb:REGION:ACCOUNT:table/NAME"; any other text as it is.

@@ -65,13 +65,31 @@ std::string ArnOfKey(const Request& request, std::string_view key) {
                      key.starts_with("alias/") ? "" : "key/", key);
 }
 
+void AddRestoreSummary(const Request& request, const table::Definition& definition, Parameter restore,
+                       json::object* out) {
+  // dynamoctl copies the settings of a table that it restores under another name.
+  if (restore["Target"].text() != definition.name) return;
+  const std::string_view source = restore["Source"].text(), pin = restore["Pin"].text();
+  json::object summary{{"SourceTableArn", request.ArnOf(source)},
+                       {"RestoreDateTime", TimeJson(static_cast<WallMicros>(restore["Time"].number()))},
+                       {"RestoreInProgress", definition.state == table::State::kCreating}};
+  if (!pin.empty()) summary["SourceBackupArn"] = request.ArnOfBackup(source, pin);
+  (*out)["RestoreSummary"] = std::move(summary);
+}
+
+}  // namespace
+
 std::string UuidOf(uint64_t id) {
   std::string text = ToHex(HashOf("", id));
   for (const size_t dash : {8, 13, 18, 23}) text.insert(dash, 1, '-');
   return text;
 }
 
-}  // namespace
+json::value TimeJson(WallMicros time) {
+  const WallMicros milliseconds = time / 1000;
+  return milliseconds % 1000 == 0 ? json::value(milliseconds / 1000)
+                                  : json::value(static_cast<double>(milliseconds) / 1000);
+}
 
 json::array KeySchemaJson(const table::KeySchema& key) {
   json::array elements;
@@ -111,6 +129,7 @@ json::object DescriptionOf(const Request& request, const table::Definition& defi
                    {"DeletionProtectionEnabled", settings["DeletionProtectionEnabled"].flag()}};
   AddThroughputs(settings, &out);
   AddStream(request, definition, &out);
+  AddRestoreSummary(request, definition, settings["Restore"], &out);
   if (!IsProvisioned(settings)) {
     const auto since =
         settings["LastUpdateToPayPerRequestDateTime"].number(static_cast<int64_t>(definition.created_us / 1'000'000));

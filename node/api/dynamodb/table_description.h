@@ -11,6 +11,9 @@ namespace dynamo::dynamodb {
 json::object DescriptionOf(const Request& request, const table::Definition& definition,
                            const table::TablePtr& counted = nullptr);
 json::object TtlDescriptionOf(const table::Definition& definition);
+std::string UuidOf(uint64_t id);
+// Seconds since 1970, rounded down to a millisecond.
+json::value TimeJson(WallMicros time);
 json::array KeySchemaJson(const table::KeySchema& key);
 const char* ViewTypeOf(const table::Stream& stream);
 // For the admin API.

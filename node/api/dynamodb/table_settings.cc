@@ -49,7 +49,7 @@ Status CheckThroughputs(Parameter request, Parameter before, bool provisioned, b
 Status ApplyEncryption(Parameter request, json::value* settings) {
   constexpr size_t kKeyIdBytesMax = 2048;
   const Parameter given = request["SSESpecification"], key = given["KMSMasterKeyId"];
-  if (!AsksForEncryption(request)) {
+  if (!AsksForEncryption(given)) {
     if (key) return InvalidValues("KMSMasterKeyId can not be specified if Enabled is false");
     if (given["Enabled"]) settings->get_object().erase("SSESpecification");
     return {};
@@ -75,9 +75,8 @@ json::value SettingsOf(const table::Definition& definition) {
 
 bool IsProvisioned(Parameter settings) { return settings["BillingMode"].text() != "PAY_PER_REQUEST"; }
 
-bool AsksForEncryption(Parameter request) {
-  const Parameter encryption = request["SSESpecification"];
-  return encryption["Enabled"].flag(static_cast<bool>(encryption["KMSMasterKeyId"]));
+bool AsksForEncryption(Parameter specification) {
+  return specification["Enabled"].flag(static_cast<bool>(specification["KMSMasterKeyId"]));
 }
 
 Status ApplySettings(Parameter request, bool creates, WallMicros now, json::value* settings) {

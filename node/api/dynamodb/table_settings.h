@@ -2,7 +2,8 @@
 // one (throughput.h). All others are only reported.
 //
 // They are a JSON object with the members of CreateTable. "Tags" is an object, and "Indexes" has the throughputs of
-// each global index under its name.
+// each global index under its name. "Recovery" is in recovery/recovery_window.h, and "Restore" says where a restored
+// table comes from.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -15,9 +16,8 @@ namespace dynamo::dynamodb {
 json::value SettingsOf(const table::Definition& definition);
 bool IsProvisioned(Parameter settings);
 
-// `request`: CreateTable or UpdateTable.
-bool AsksForEncryption(Parameter request);
-// These fail with ValidationException.
+bool AsksForEncryption(Parameter specification);
+// These fail with ValidationException. `request`: CreateTable or UpdateTable.
 Status ApplySettings(Parameter request, bool creates, WallMicros now, json::value* settings);
 // `index`: the creation or the update of a global index.
 Status ApplyIndexSettings(Parameter index, json::value* settings);

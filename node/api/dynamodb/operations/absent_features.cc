@@ -7,17 +7,6 @@
 
 namespace dynamo::dynamodb {
 
-Async<Answer> ContinuousBackups(Request* request) {
-  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/!request->only_reads);
-  if (!table && table.error().code == Errc::kNotFound)
-    co_return Refuse("TableNotFoundException", "Table not found: " + request->table_name());
-  if (!table) co_return Fail(table.error());
-  if (!request->only_reads && (*request)["PointInTimeRecoverySpecification"]["PointInTimeRecoveryEnabled"].flag())
-    co_return Refuse("UnknownOperationException", "Point-in-time recovery is not supported; use dynamoctl backup");
-  co_return R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
-            R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})";
-}
-
 Async<Answer> ContributorInsights(Request* request) {
   const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/!request->only_reads);
   if (!table) co_return Fail(table.error());
@@ -50,8 +39,7 @@ Async<Answer> DescribeKinesisStreamingDestination(Request* request) {
 
 Async<Answer> ListNothing(Request* request) {
   const std::string_view operation = request->operation;
-  co_return fmt::format(R"({{"{}":[]}})", operation == "ListBackups"        ? "BackupSummaries"
-                                          : operation == "ListExports"      ? "ExportSummaries"
+  co_return fmt::format(R"({{"{}":[]}})", operation == "ListExports"        ? "ExportSummaries"
                                           : operation == "ListImports"      ? "ImportSummaryList"
                                           : operation == "ListGlobalTables" ? "GlobalTables"
                                                                             : "ContributorInsightsSummaries");
@@ -59,8 +47,7 @@ Async<Answer> ListNothing(Request* request) {
 
 Async<Answer> FindNothing(Request* request) {
   const std::string_view member = request->members.front().name;
-  const std::string_view type = member == "BackupArn"         ? "BackupNotFoundException"
-                                : member == "ExportArn"       ? "ExportNotFoundException"
+  const std::string_view type = member == "ExportArn"         ? "ExportNotFoundException"
                                 : member == "ImportArn"       ? "ImportNotFoundException"
                                 : member == "GlobalTableName" ? "GlobalTableNotFoundException"
                                                               : "ResourceNotFoundException";

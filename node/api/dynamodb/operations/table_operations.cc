@@ -14,41 +14,9 @@ namespace {
 constexpr int kChangeAttemptsMax = 20;
 constexpr size_t kListedTablesMax = 100;
 
-std::string Wrapped(std::string_view name, const json::value& value) {
-  return fmt::format(R"({{"{}":{}}})", name, json::serialize(value));
-}
-
-using DefinitionChange = std::function<Status(table::Definition*, json::value* settings)>;
-
-// Repeats the change while others change the definition, too.
-Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionChange change) {
-  for (int attempt = 1;; ++attempt) {
-    const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/true);
-    if (!table) co_return Fail(table.error());
-    table::Definition next = (*table)->definition;
-    if (next.state != table::State::kActive && request->operation != "DeleteTable") {
-      co_return Fail(Errc::kAlreadyExists,
-                     fmt::format("Attempt to change a resource which is still in use: Table is being {}: {}",
-                                 next.state == table::State::kDeleting ? "deleted" : "restored", next.name));
-    }
-    json::value settings = SettingsOf(next);
-    if (Status valid = change(&next, &settings); !valid) co_return Fail(std::move(valid.error()));
-    next.settings = json::serialize(settings);
-    Result<table::Definition> stored = co_await request->tables->Replace(*table, std::move(next), request->deadline);
-    if (stored || stored.error().code != Errc::kConflict || attempt == kChangeAttemptsMax) co_return stored;
-  }
-}
-
 Answer Described(const Request& request, const Result<table::Definition>& definition) {
   if (!definition) return Fail(definition.error());
   return Wrapped("TableDescription", DescriptionOf(request, *definition));
-}
-
-// The store encrypts nothing itself, and must not report a protection that does not exist.
-Status CheckEncryption(const Request& request) {
-  if (request.env->volumes_encrypted || !AsksForEncryption(request.body)) return {};
-  return Invalid(
-      "SSESpecification needs encrypted volumes: once they are, declare that with the node setting volumes-encrypted");
 }
 
 Status MarkDeleted(table::Definition* definition, json::value* settings) {
@@ -76,6 +44,35 @@ Status SetTags(Parameter list, bool adds, table::Definition* /*definition*/, jso
 
 }  // namespace
 
+std::string Wrapped(std::string_view name, const json::value& value) {
+  return fmt::format(R"({{"{}":{}}})", name, json::serialize(value));
+}
+
+Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionChange change) {
+  for (int attempt = 1;; ++attempt) {
+    const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/true);
+    if (!table) co_return Fail(table.error());
+    table::Definition next = (*table)->definition;
+    if (next.state != table::State::kActive && request->operation != "DeleteTable") {
+      co_return Fail(Errc::kAlreadyExists,
+                     fmt::format("Attempt to change a resource which is still in use: Table is being {}: {}",
+                                 next.state == table::State::kDeleting ? "deleted" : "restored", next.name));
+    }
+    json::value settings = SettingsOf(next);
+    if (Status valid = change(&next, &settings); !valid) co_return Fail(std::move(valid.error()));
+    next.settings = json::serialize(settings);
+    Result<table::Definition> stored = co_await request->tables->Replace(*table, std::move(next), request->deadline);
+    if (stored || stored.error().code != Errc::kConflict || attempt == kChangeAttemptsMax) co_return stored;
+  }
+}
+
+// The store encrypts nothing itself, and must not report a protection that does not exist.
+Status CheckEncryption(const Request& request, Parameter specification) {
+  if (request.env->volumes_encrypted || !AsksForEncryption(specification)) return {};
+  return Invalid(
+      "SSESpecification needs encrypted volumes: once they are, declare that with the node setting volumes-encrypted");
+}
+
 Async<Result<table::TablePtr>> LoadNamed(Request* request, bool manages) {
   const bool by_arn = request->members.front().name == "ResourceArn";
   const std::string_view given = (*request)[request->members.front().name].text();
@@ -97,7 +94,8 @@ Async<Result<table::TablePtr>> LoadNamed(Request* request, bool manages) {
 }
 
 Async<Answer> CreateTable(Request* request) {
-  if (Status may = CheckEncryption(*request); !may) co_return Fail(std::move(may.error()));
+  if (Status may = CheckEncryption(*request, (*request)["SSESpecification"]); !may)
+    co_return Fail(std::move(may.error()));
   Result<table::Definition> definition = NewDefinition(request->body, request->now());
   if (!definition) co_return Fail(std::move(definition.error()));
   if (Status allowed = request->Authorize(Permission::kManageTable, definition->name); !allowed)
@@ -109,7 +107,8 @@ Async<Answer> CreateTable(Request* request) {
 }
 
 Async<Answer> UpdateTable(Request* request) {
-  if (Status may = CheckEncryption(*request); !may) co_return Fail(std::move(may.error()));
+  if (Status may = CheckEncryption(*request, (*request)["SSESpecification"]); !may)
+    co_return Fail(std::move(may.error()));
   if (Status valid = CheckTableUpdate(request->body); !valid) co_return Fail(std::move(valid.error()));
   co_return Described(
       *request, co_await ChangeDefinition(request, std::bind_front(UpdateDefinition, request->body, request->now())));
