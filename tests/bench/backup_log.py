@@ -59,6 +59,11 @@ class Subject:
         now = time.time()
         wait_until(lambda: self.latest() >= now, every=SAMPLE_SECONDS, minutes=3)
 
+    def await_empty_backlog(self) -> None:
+        """The round after the upload deletes the changes from the disks."""
+        self.await_log()
+        wait_until(lambda: not any(node.metric("dynamo_table_log_backlog_bytes") for node in self.cluster.nodes), every=1, minutes=3)
+
 
 @contextlib.contextmanager
 def filled(binaries: pathlib.Path, tools: pathlib.Path, network: str, keys: int) -> Iterator[Subject]:
@@ -75,37 +80,30 @@ def is_within(what: str, figure: float, limit: float, more: str = "") -> bool:
     return figure <= limit
 
 
-def idle_rates(subjects: dict[str, Subject], seconds: float) -> dict[str, float]:
-    for subject in subjects.values():
-        tables.settle(subject.store.pids)
+def compare_costs(subjects: dict[str, Subject], rounds: int) -> list[bool]:
+    """The log does much of its work between the turns of its cluster. It is therefore charged with all that its cluster uses between turns,
+    beyond what the cluster without a log uses. The two clusters without a log are compared round by round."""
     before = {name: subject.server_seconds() for name, subject in subjects.items()}
-    time.sleep(seconds)
-    return {name: (subject.server_seconds() - before[name]) / seconds for name, subject in subjects.items()}
-
-
-def compare_costs(subjects: dict[str, Subject], idle: dict[str, float], rounds: int) -> list[bool]:
-    """The log does much of its work between the turns of its cluster, so its cost is that of the whole time, less that of an idle
-    cluster without a log. The two clusters without a log are compared by the median of the rounds, which a compaction does not move."""
-    began, before = time.monotonic(), {name: subject.server_seconds() for name, subject in subjects.items()}
-    writes, turns = dict.fromkeys(subjects, 0), {name: list[float]() for name in subjects}
+    writes, within, turns = dict.fromkeys(subjects, 0), dict.fromkeys(subjects, 0.0), {name: list[float]() for name in subjects}
     for number in range(rounds):
         for name in list(subjects)[:: 1 if number % 2 else -1]:
             start, count = subjects[name].server_seconds(), subjects[name].write(TURN_SECONDS)
-            turns[name].append((subjects[name].server_seconds() - start) / count)
-            writes[name] += count
-    for _ in range(2):  # The round after the upload deletes the changes from the disks.
-        subjects["on"].await_log()
+            used = subjects[name].server_seconds() - start
+            turns[name].append(used / count)
+            writes[name], within[name] = writes[name] + count, within[name] + used
+    subjects["on"].await_empty_backlog()
     for subject in subjects.values():
         tables.settle(subject.store.pids)
-    seconds = time.monotonic() - began
-    costs = {name: (subject.server_seconds() - before[name] - idle[name] * seconds) / writes[name] for name, subject in subjects.items()}
-    for name, cost in costs.items():
-        print(f"{name}: {writes[name]:,} PutItems of {1e6 * cost:.0f} us; {1e6 * statistics.median(turns[name]):.0f} us within the median turn")
+    between = {name: subject.server_seconds() - before[name] - within[name] for name, subject in subjects.items()}
+    for name, count in writes.items():
+        print(f"{name}: {count:,} PutItems, each {1e6 * within[name] / count:.0f} us within turns and {1e6 * between[name] / count:.0f} us between")
+    costs = {name: within[name] / count for name, count in writes.items()}
+    costs["on"] += max(0, between["on"] - between["off"]) / writes["on"]
     verdicts = [is_within("server time with the log, over that without", costs["on"] / costs["off"], ON_OVER_OFF_MAX)]
     if "old" in subjects:
         ratios = [off / old for off, old in zip(turns["off"], turns["old"])]
         low, median, high = statistics.quantiles(ratios, n=4)
-        more = f"; quartiles {low:.3f} and {high:.3f}, whole time {costs['off'] / costs['old']:.3f}"
+        more = f"; quartiles {low:.3f} and {high:.3f}, all turns together {costs['off'] / costs['old']:.3f}"
         verdicts.append(is_within("server time without the log, over that of the old programs", median, OFF_OVER_OLD_MAX, more))
     return verdicts
 
@@ -139,6 +137,7 @@ def measure_memory(subject: Subject, proxy: FailingProxy, seconds: float) -> boo
 
 def check_hole(subject: Subject, proxy: FailingProxy, seconds: float) -> None:
     cluster = subject.cluster
+    subject.await_empty_backlog()
     for node in cluster.nodes:
         node.options += ["--backup-log-backlog-bytes", str(SMALL_BACKLOG_BYTES)]
     cluster.restart(cluster.nodes)
@@ -179,10 +178,9 @@ def main() -> int:
             subjects = {"on": logged}
             for number, name in enumerate(list(programs)[1:]):
                 subjects[name] = others.enter_context(filled(programs[name], binaries, f"127.0.{62 + number}", keys))
-            idle = idle_rates(subjects, seconds / 5)
             logged.cluster.administer("backup", "log", URL)
             logged.await_log()
-            times = compare_costs(subjects, idle, rounds)
+            times = compare_costs(subjects, rounds)
         times.append(measure_age(logged, seconds))
         fits = measure_memory(logged, proxy, seconds)
         check_hole(logged, proxy, seconds / 5)
