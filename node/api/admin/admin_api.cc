@@ -478,7 +478,8 @@ Async<HttpResponse> AdminApi::ListBackups(HttpRoute route) {
 }
 
 Async<HttpResponse> AdminApi::GetLog(HttpRoute route) {
-  if (route.Parameter("lastSeen") == "true")
+  // The route has the names of its parameters in lower case.
+  if (route.Parameter("lastseen") == "true")
     co_return Json(HttpStatus::ok, ToJson(ToAdmin(sources_.recovery->LastSeenLog())));
   const auto log = co_await sources_.recovery->ReadLog();
   co_return log ? Json(HttpStatus::ok, ToJson(ToAdmin(*log))) : JsonError(log.error());

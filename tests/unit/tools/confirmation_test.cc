@@ -53,7 +53,7 @@ TEST(Confirmation, TheLogAsksOnlyIfTimesCanBeLost) {
   const auto refused = [&settings](const std::string& rest) {
     return AtTerminal("backup log" + rest, "n\n", settings);
   };
-  for (const char* harmless : {"", " s3://b", " s3://b --days 90", " s3://b --days 91", " --stop --yes"})
+  for (const char* harmless : {"", " s3://b/", " s3://b --days 90", " s3://b --days 91", " --stop --yes"})
     EXPECT_THAT(refused(harmless), Pair("", true)) << harmless;
   EXPECT_THAT(refused(" --stop"), Pair(HasSubstr("Stop the log?"), false));
   EXPECT_THAT(refused(" s3://b --days 89"), Pair(HasSubstr("older than 89 days"), false));

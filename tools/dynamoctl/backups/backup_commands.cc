@@ -250,7 +250,7 @@ Status RestoreFromLog(const Settings& settings, BackupArguments arguments) {
   }
   Status done = RunJob(settings, arguments);
   if (!done && done.error().code == Errc::kUnavailable && arguments.at == "latest")
-    done.error().message += fmt::format("; to continue this restore, use --at {} instead of latest", time);
+    done.error().message += fmt::format("; if you repeat the command, use --at {} instead of latest", time);
   return done;
 }
 

@@ -62,6 +62,8 @@ Status RunLogCommand(const Settings& settings, const LogArguments& arguments) {
   return {};
 }
 
+std::string_view WithoutLastSlashes(std::string_view url) { return url.substr(0, url.find_last_not_of('/') + 1); }
+
 // Whether a log that continues in the folder would delete some of its times.
 bool HasTimesOlderThan(uint32_t days, const std::string& url, admin::Client& client) {
   using namespace std::chrono;
@@ -109,12 +111,12 @@ std::string AskToChangeLog(const CLI::App& command, const Settings& settings) {
     return fmt::format("The present log is not known ({}). Change it?", MessageText(running.error().message));
   uint32_t days = running->url.empty() ? kLogDaysByDefault : running->days;
   if (command.count("--days") > 0) days = command.get_option("--days")->as<uint32_t>();
+  const bool stays = WithoutLastSlashes(running->url) == WithoutLastSlashes(url);
   std::string losses;
   if (command.get_option("--take-over")->as<bool>())
     losses += fmt::format("Another cluster can no longer write its log to {}. ", LineText(url));
-  if (!running->url.empty() && running->url != url)
-    losses += fmt::format("The log in {} stops. ", LineText(running->url));
-  if (running->url == url ? days < running->days : HasTimesOlderThan(days, url, client))
+  if (!running->url.empty() && !stays) losses += fmt::format("The log in {} stops. ", LineText(running->url));
+  if (stays ? days < running->days : HasTimesOlderThan(days, url, client))
     losses += fmt::format("Times older than {} are deleted from the log. ", CountText(days, "day"));
   return losses.empty() ? "" : losses + "Continue?";
 }
