@@ -27,6 +27,7 @@ struct Options {
   std::set<std::string> only;
   std::string linearizable;
   bool ordinary_types = false;
+  std::string calm_until;
 };
 
 std::chrono::seconds LengthOf(const Options& options) {
@@ -73,7 +74,8 @@ int Main(const Options& options, const std::string& command) {
                           .directory = directory,
                           .tools = tools,
                           .linearizable = options.linearizable,
-                          .ordinary_types = options.ordinary_types},
+                          .ordinary_types = options.ordinary_types,
+                          .calm_until = options.calm_until},
                          machine);
   const bool failed = !report || !report->violations.empty() || !report->Shortcomings().empty();
   CleanUp(directory, failed);
@@ -107,6 +109,7 @@ int main(int argc, char** argv) {
   app.add_option("--linearizable", options.linearizable,
                  "Also run this build of tests/chaos/linearizable, or tests/chaos/bank.py");
   app.add_flag("--ordinary-types", options.ordinary_types, "Give that program ordinary bucket types");
+  app.add_option("--calm-until", options.calm_until, "Begin the faults only when this file exists");
   app.add_option("--summary", options.summary, "Write the report as JSON to this file");
   app.add_option("--folder", options.parent, "Directory for the disk images");
   CLI11_PARSE(app, argc, argv);

@@ -43,7 +43,7 @@ CLOCK_ERROR_SECONDS = 1
 # More wrong clocks can move the median. A leave takes one of the five members away, and the lower of two middle clocks is the median.
 WRONG_CLOCKS_MAX = 1
 PATIENCE_SECONDS = 120
-# dynamo-chaos takes this for its clients: it begins the faults at once, and ends the input when the cluster has healed.
+# dynamo-chaos takes this for its clients: it passes the nodes' addresses, and ends the input when the cluster has healed.
 STAND_IN = """#!/bin/sh
 echo "clients begin at $6"
 cat
@@ -66,7 +66,6 @@ class BankWithHistories(Bank):
 
 @dataclasses.dataclass
 class Step:
-    time: float
     begins: bool
     kind: str
 
@@ -74,7 +73,8 @@ class Step:
 class Injector:
     """Follows the output of dynamo-chaos."""
 
-    def __init__(self, process: subprocess.Popen[str]) -> None:
+    def __init__(self, process: subprocess.Popen[str], go: pathlib.Path) -> None:
+        self.begin_faults = go.touch
         self.nodes: list[str] = []
         self.steps: list[Step] = []
         self.begun, self.healed = threading.Event(), threading.Event()
@@ -85,7 +85,7 @@ class Injector:
         for line in process.stdout or ():
             print(line, end="", flush=True)
             if step := re.search(r"\| (begin|end) ([\w-]+)", line):
-                self.steps.append(Step(time.time(), step[1] == "begin", step[2]))
+                self.steps.append(Step(step[1] == "begin", step[2]))
             elif line.startswith("clients begin"):
                 self.nodes = line.split()[-1].split(",")
                 self.begun.set()
@@ -94,12 +94,9 @@ class Injector:
         self.begun.set()
         self.healed.set()
 
-    def check_coverage(self, earliest: float) -> None:
-        """A run in which the faults have missed the window shows nothing."""
-        kinds = {step.kind for step in self.steps if step.begins and step.time > earliest}
-        assert {"clock", "leave", "kill"} <= kinds, f"inconclusive: the first base has left only the faults {sorted(kinds)} to the log"
-
-    def check_clocks(self) -> None:
+    def check_faults(self) -> None:
+        kinds = {step.kind for step in self.steps}
+        assert {"clock", "leave", "kill"} <= kinds, f"inconclusive: the only faults were {sorted(kinds)}"
         wrong = max(itertools.accumulate((1 if step.begins else -1 for step in self.steps if step.kind == "clock"), initial=0))
         assert wrong <= WRONG_CLOCKS_MAX, f"inconclusive: {wrong} clocks were wrong at once, which may move their median; take another seed"
 
@@ -107,14 +104,14 @@ class Injector:
 @contextlib.contextmanager
 def inject_faults(arguments: argparse.Namespace, folder: pathlib.Path) -> Iterator[Injector]:
     """At the end, dynamo-chaos kills the nodes and deletes their disks."""
-    stand_in, verdict = folder / "clients", folder / "verdict"
+    stand_in, go, verdict = folder / "clients", folder / "go", folder / "verdict"
     stand_in.write_text(STAND_IN)
     stand_in.chmod(0o755)
     os.mkfifo(verdict)
-    command = [arguments.binaries / "dynamo-chaos", arguments.binaries, "--linearizable", stand_in, "--folder", folder]
+    command = [arguments.binaries / "dynamo-chaos", arguments.binaries, "--linearizable", stand_in, "--folder", folder, "--calm-until", go]
     command += ["--seed", str(arguments.seed), "--seconds", str(arguments.seconds), "--only", arguments.only]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
-    injector = Injector(process)
+    injector = Injector(process, go)
     injector.begun.wait()
     assert injector.nodes, "dynamo-chaos has made no cluster"
     yield injector
@@ -124,21 +121,16 @@ def inject_faults(arguments: argparse.Namespace, folder: pathlib.Path) -> Iterat
     assert not list(folder.glob("dynamo-chaos-*")), "the disks of the nodes still exist"
 
 
-def disturb(proxy: FailingProxy, seed: int, ended: threading.Event) -> None:
-    draw, fates = random.Random(f"{seed} periods"), random.Random(f"{seed} requests")
-
-    def mostly_served() -> Fate:
-        return fates.choice(list(Fate)) if fates.random() < 0.05 else Fate.SERVED
-
+def cause_outages(proxy: FailingProxy, seed: int, ended: threading.Event) -> None:
+    draw, usual = random.Random(f"{seed} outages"), proxy.fate
     for hangs in itertools.cycle((False, True)):
-        proxy.fate = mostly_served
         if ended.wait(draw.uniform(15, 30)):
-            break
-        proxy.fate = mostly_served if hangs else lambda: Fate.REFUSED
+            return
         print(f"S3 {'hangs' if hangs else 'refuses all requests'}", flush=True)
+        proxy.fate = usual if hangs else lambda: Fate.REFUSED
         with proxy.hanging() if hangs else contextlib.nullcontext():
             ended.wait(draw.uniform(4, 12))
-    proxy.fate = lambda: Fate.SERVED
+        proxy.fate = usual
 
 
 @dataclasses.dataclass
@@ -150,23 +142,21 @@ class Backup:
 
 
 class Administrator:
-    """Repeats each command at random nodes, until PATIENCE_SECONDS after the faults."""
+    """Repeats each command at random nodes, for up to PATIENCE_SECONDS."""
 
-    def __init__(self, binaries: pathlib.Path, injector: Injector, seed: int) -> None:
-        self._binaries, self._injector, self._random = binaries, injector, random.Random(f"{seed} administrator")
+    def __init__(self, binaries: pathlib.Path, nodes: list[str], seed: int) -> None:
+        self._binaries, self._nodes, self._random = binaries, nodes, random.Random(f"{seed} administrator")
         self._last_failure = ""
 
     def _attempts(self, goal: str) -> Iterator[int]:
-        deadline = 0.0
+        deadline = time.monotonic() + PATIENCE_SECONDS
         for attempt in itertools.count():
-            if not deadline or not self._injector.healed.is_set():
-                deadline = time.monotonic() + PATIENCE_SECONDS
             assert time.monotonic() < deadline, f"{goal}: {self._last_failure}"
             yield attempt
             time.sleep(0.5)
 
     def _ctl(self, *arguments: str, seconds: float = 10) -> Json | None:
-        command = [self._binaries / "dynamoctl", "--admin", f"{self._random.choice(self._injector.nodes)}:{ADMIN_PORT}", "-o", "json", *arguments]
+        command = [self._binaries / "dynamoctl", "--admin", f"{self._random.choice(self._nodes)}:{ADMIN_PORT}", "-o", "json", *arguments]
         try:
             done = subprocess.run(command, capture_output=True, text=True, timeout=seconds, stdin=subprocess.DEVNULL)
         except subprocess.TimeoutExpired as error:
@@ -230,17 +220,19 @@ class Outcome:
     ended: float  # When the last transfer was acknowledged.
 
 
-def run_bank(arguments: argparse.Namespace, injector: Injector) -> Outcome:
-    bank, administrator = BankWithHistories(), Administrator(arguments.binaries, injector, arguments.seed)
+def run_bank(arguments: argparse.Namespace, injector: Injector, proxy: FailingProxy) -> Outcome:
+    bank, administrator = BankWithHistories(), Administrator(arguments.binaries, injector.nodes, arguments.seed)
     clients = [PatientClient(injector.nodes, f"{arguments.seed} {number}") for number in range(CLIENTS)]
     create_table(clients[0])
     with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
         running = [pool.submit(bank.run, client) for client in clients]
         try:
             administrator.start_log()
-            log = administrator.await_log("the log gets no base", lambda log: log["current"])
-            print(f"the window begins at {log['window'][0]['earliestMs'] / 1000:.3f}", flush=True)
+            # A backup needs all partitions, and the faults leave too few pauses for that. The first base is made meanwhile.
             backup = administrator.back_up()
+            earliest = administrator.await_log("the log gets no base", lambda log: log["current"])["window"][0]["earliestMs"] / 1000
+            injector.begin_faults()
+            threading.Thread(target=cause_outages, args=(proxy, arguments.seed, injector.healed), daemon=True).start()
             injector.healed.wait()
         finally:
             bank.ended.set()
@@ -250,10 +242,10 @@ def run_bank(arguments: argparse.Namespace, injector: Injector) -> Outcome:
     print(f"bank: {bank.check(clients[0])}", flush=True)
     judge = Judge(bank, clients[0].scan(TableName="bank", ConsistentRead=True))
     log = administrator.await_log("the log stays behind", lambda log: log["window"][-1]["latestMs"] / 1000 > ended + CLOCK_ERROR_SECONDS)
-    injector.check_clocks()
+    injector.check_faults()
     assert len(log["window"]) == 1 and log["current"], f"the log has a hole, although no disk was full: {log}"
     assert log["window"][0]["latestMs"] / 1000 <= time.time() + CLOCK_ERROR_SECONDS, f"a wrong clock has moved the stamps: {log}"
-    return Outcome(judge, backup, log["window"][0]["earliestMs"] / 1000, ended)
+    return Outcome(judge, backup, earliest, ended)
 
 
 def restore_all(arguments: argparse.Namespace, outcome: Outcome) -> None:
@@ -279,7 +271,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binaries", type=lambda path: pathlib.Path(path).resolve())
     parser.add_argument("--seconds", type=int, default=100, help="of faults")
-    parser.add_argument("--seed", type=int, default=505, help="by default, one clock runs ahead and one behind, and two members leave")
+    parser.add_argument("--seed", type=int, default=505, help="the default has clocks ahead and behind, but only one at a time")
     parser.add_argument("--only", default=FAULTS, metavar="KIND,...", help="default: %(default)s")
     arguments = parser.parse_args()
     if os.geteuid() != 0:
@@ -290,13 +282,14 @@ def main() -> int:
     folder = pathlib.Path(tempfile.mkdtemp(prefix="dynamo-restored-bank-"))
     print(f"seed {arguments.seed}; after a failure, the logs of the nodes stay in {folder}", flush=True)
     with failing_s3(S3_ADDRESS) as proxy:
+        fates = random.Random(f"{arguments.seed} requests")
+        proxy.fate = lambda: fates.choice(list(Fate)) if fates.random() < 0.05 else Fate.SERVED
         with inject_faults(arguments, folder) as injector:
-            threading.Thread(target=disturb, args=(proxy, arguments.seed, injector.healed), daemon=True).start()
-            outcome = run_bank(arguments, injector)
+            outcome = run_bank(arguments, injector, proxy)
+        proxy.fate = lambda: Fate.SERVED
         print(f"all nodes are erased; requests to S3: {dict(proxy.fates)}", flush=True)
         restore_all(arguments, outcome)
     assert not outcome.judge.wrong, "\n".join(outcome.judge.wrong)
-    injector.check_coverage(outcome.earliest)
     print(f"{RESTORES} random times, the latest time and a backup balance; their times are off by at most {outcome.judge.greatest_error:.3f} s")
     shutil.rmtree(folder)
     return 0

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <filesystem>
 #include <iostream>
 #include <memory>
 #include <set>
@@ -32,7 +33,7 @@ using SteadyClock = std::chrono::steady_clock;
 
 constexpr size_t kNodes = 5;
 constexpr uint64_t kDiskBytes = uint64_t{512} << 20;
-constexpr seconds kHealLimit{120};
+constexpr seconds kCalmLimit{300}, kHealLimit{120};
 constexpr milliseconds kWatchInterval{50};
 // Small buffers, so that tables are written, compacted and read even in a short run.
 constexpr char kMemoryBudget[] = "64MiB";
@@ -95,6 +96,9 @@ class ChaosRun {
     if (!settings_.linearizable.empty()) {
       if (Status begun = linearizable_.Start(cluster_.get(), settings_); !begun) return Fail(begun.error());
     }
+    const std::string& go = settings_.calm_until;
+    if (!go.empty() && !Eventually(kCalmLimit, [&go] { return std::filesystem::exists(go); }))
+      return Fail(Errc::kTimeout, go + " was not created");
     cluster::LoadSettings load_settings = kLoad;
     load_settings.seed = settings_.seed;
     load_ = std::make_unique<cluster::Load>(cluster_->http(), load_settings);

@@ -18,6 +18,7 @@ struct RunSettings {
   Tools tools;
   std::string linearizable = {};  // The program of tests/chaos/linearizable; empty: it does not run.
   bool ordinary_types = false;    // For that program, whose check must then fail.
+  std::string calm_until = {};    // The faults begin when this file exists. Empty: at once.
 };
 
 // Prints each fault as it happens. An error is a problem of the host or the test; errors of the store are in the
