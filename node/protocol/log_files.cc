@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 #include <ctime>
+#include <utility>
 
 namespace dynamo {
 namespace {
@@ -22,6 +23,17 @@ bool HasDigits(std::string_view id, size_t decimal, size_t hexadecimal) {
 // Then the next base serves all later cuts.
 bool Reaches(const peer::LogBase& base, const peer::LogBase& next) {
   return base.closed() >= next.cut() && base.latest_us() >= std::min(next.earliest_us(), next.latest_us());
+}
+
+// Whether a later base serves all later cuts. After most clocks were ahead, the base from before that time goes on:
+// the later ones serve no present time.
+bool IsRelieved(const peer::LogState& state, int index, WallMicros now) {
+  const peer::LogBase& base = state.bases(index);
+  const bool is_past = base.earliest_us() <= now;
+  if (is_past && base.latest_us() > now) return false;
+  const auto next = std::find_if(state.bases().begin() + index + 1, state.bases().end(),
+                                 [&](const peer::LogBase& later) { return !is_past || later.earliest_us() <= now; });
+  return next != state.bases().end() && Reaches(base, *next);
 }
 
 // While the stamps are ahead, a time means the highest clock of the next round. 0: the round adds no time.
@@ -90,9 +102,7 @@ void AddRound(const peer::LogRound& round, uint64_t closed, peer::LogState* stat
   const WallMicros latest = LatestTimeAfter(round, closed, *state);
   for (int i = 0; i < state->bases_size(); ++i) {
     peer::LogBase& base = *state->mutable_bases(i);
-    const bool is_last = i + 1 == state->bases_size();
-    if (base.reader() != round.reader() || base.outside_window() || (!is_last && Reaches(base, state->bases(i + 1))))
-      continue;
+    if (base.reader() != round.reader() || base.outside_window() || IsRelieved(*state, i, round.time_us())) continue;
     base.set_last_round(round.number());
     if (closed < base.closed()) continue;
     base.set_closed(closed);
@@ -154,20 +164,32 @@ bool NeedsBase(const peer::LogState& state, WallMicros now, Duration day) {
   constexpr uint64_t kLogBytesMin = 256u << 20, kBasesOfADayMax = 24;
   if (!state.has_begun() || state.has_new_base()) return false;
   if (!IsCurrent(state)) return true;
-  const peer::LogBase& last = *state.bases().rbegin();
-  const auto of_day = static_cast<WallMicros>(day.count()), apart_min = of_day / kBasesOfADayMax;
-  // A base from the future serves no time.
-  if (last.earliest_us() > now) return last.earliest_us() - now > apart_min;
-  const WallMicros age = now - last.earliest_us();
-  return age >= of_day || (age >= apart_min && state.bytes_since_base() > std::max(kLogBytesMin, last.bytes()));
+  const auto of_day = static_cast<WallMicros>(day.count());
+  const auto past = std::find_if(state.bases().rbegin(), state.bases().rend(),
+                                 [now](const peer::LogBase& base) { return base.earliest_us() <= now; });
+  // The clocks are probably behind. A base would claim the times of the others.
+  if (past == state.bases().rend()) return false;
+  const WallMicros age = now - past->earliest_us();
+  if (past == state.bases().rbegin())
+    return age >= of_day ||
+           (age >= of_day / kBasesOfADayMax && state.bytes_since_base() > std::max(kLogBytesMin, past->bytes()));
+  // The later bases are from the future. A far jump of the clocks also ends the reader's lease.
+  return age >= of_day ||
+         (past->reader() != state.reader() && state.bases().rbegin()->earliest_us() - now > 7 * of_day);
+}
+
+bool NeedsFullBase(const peer::LogState& state, WallMicros now, Duration day) {
+  const WallMicros week = 7 * static_cast<WallMicros>(day.count());
+  const WallMicros last = state.bases().empty() ? 0 : state.bases().rbegin()->earliest_us();
+  return last < state.started_us() || last / week != now / week;
 }
 
 bool Retain(WallMicros window_begins, const std::set<std::string>& needed, peer::LogState* state) {
   bool changed = false;
   for (int i = 0; i + 1 < state->bases_size();) {
     peer::LogBase& base = *state->mutable_bases(i);
-    const peer::LogBase& next = state->bases(i + 1);
-    const bool grows = base.reader() == state->reader() && !base.outside_window() && !Reaches(base, next);
+    const bool grows =
+        base.reader() == state->reader() && !base.outside_window() && !IsRelieved(*state, i, state->time_us());
     if (grows || base.latest_us() >= window_begins) break;
     if (needed.contains(base.id())) {
       changed |= !base.outside_window();
@@ -192,21 +214,31 @@ bool IsFolderNeeded(const peer::LogState& state, uint64_t folder) {
 // ---- Cuts
 
 CutExtension::CutExtension(const peer::LogBase& base, peer::TableCut cut, uint64_t stamp, WallMicros time_us,
-                           WallMicros last_time_us)
+                           Duration leap_min)
     : reader_(base.reader()),
       base_stamp_(cut.stamp()),
-      last_time_us_(last_time_us),
+      goes_by_time_(stamp == 0 && time_us > base.earliest_us()),
+      leap_min_us_(static_cast<WallMicros>(leap_min.count())),
       cut_(std::move(cut)),
       closed_(static_cast<size_t>(cut_.versions_size()), base_stamp_) {
-  if (stamp != 0 || time_us > base.earliest_us()) cut_.set_stamp(stamp);
+  if (stamp != 0 || goes_by_time_) cut_.set_stamp(stamp);
   cut_.set_time_us(time_us);
+}
+
+// If the clocks go back, two rounds claim the same time. The later one is right if the step undoes a leap, and
+// otherwise the earlier one is.
+void CutExtension::ChooseStamp(const peer::LogRound& round) {
+  const WallMicros time = round.time_us(), before = std::exchange(last_time_us_, time);
+  if (before != 0 && time > before + leap_min_us_) leap_us_ = std::max(leap_us_, time - before);
+  // A former leader may write its round late.
+  if (time + leap_min_us_ / 2 < before && before - time <= leap_us_ && time < cut_.time_us()) cut_.clear_stamp();
+  if (cut_.stamp() == 0 && time >= cut_.time_us())
+    cut_.set_stamp(std::max(base_stamp_, round.ahead_us() != 0 ? round.clock() : cut_.time_us()));
 }
 
 void CutExtension::Add(const peer::LogRound& round) {
   if (round.reader() != reader_) return;
-  // A round that is dated after the last one ran while most clocks were ahead.
-  if (cut_.stamp() == 0 && round.time_us() >= cut_.time_us() && round.time_us() <= last_time_us_)
-    cut_.set_stamp(std::max(base_stamp_, round.ahead_us() != 0 ? round.clock() : cut_.time_us()));
+  if (goes_by_time_) ChooseStamp(round);
   for (const peer::FeedPiece& piece : round.pieces()) {
     if (piece.partition() >= closed_.size()) continue;
     const auto partition = static_cast<int>(piece.partition());
@@ -222,13 +254,15 @@ void CutExtension::Add(const peer::LogRound& round) {
   }
 }
 
-bool CutExtension::is_whole() const {
+bool CutExtension::is_whole() const { return is_closed() && leap_us_ == 0; }
+
+bool CutExtension::is_closed() const {
   return cut_.stamp() != 0 && std::ranges::all_of(closed_, [this](uint64_t closed) { return closed >= cut_.stamp(); });
 }
 
 Result<peer::TableCut> CutExtension::Finish() && {
   if (closed_.empty()) return Fail(Errc::kCorrupt, "the base of the log is not one cut");
-  if (is_whole()) return std::move(cut_);
+  if (is_closed()) return std::move(cut_);
   const auto lowest = std::ranges::min_element(closed_);
   return Fail(Errc::kCorrupt,
               fmt::format("files of the log are missing or damaged: it has the changes of partition {} only until {}",

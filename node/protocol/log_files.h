@@ -53,6 +53,8 @@ const peer::LogBase* BaseFor(const peer::LogState& state, WallMicros time);
 const peer::LogBase* BaseFor(const peer::LogState& state, const peer::LogPin& pin);
 
 bool NeedsBase(const peer::LogState& state, WallMicros now, Duration day);
+// A base uses the packs of the one before, and so inherits their damage. The first of each week or start does not.
+bool NeedsFullBase(const peer::LogState& state, WallMicros now, Duration day);
 
 // Rule R14. Removes the bases that have nothing since `window_begins`, except for the last one and those that are
 // `needed` by id. Returns whether the state has changed.
@@ -65,20 +67,24 @@ bool IsFolderNeeded(const peer::LogState& state, uint64_t folder);
 // Extends the cut of a base by the rounds that follow it (rules R10 and R11).
 class CutExtension {
  public:
-  // `cut`: from the manifest of `base`. Either the stamp is given, or it is 0 and follows from the time.
-  // `last_time_us`: of the log's last round.
-  CutExtension(const peer::LogBase& base, peer::TableCut cut, uint64_t stamp, WallMicros time_us,
-               WallMicros last_time_us);
+  // `cut`: from the manifest of `base`. Either the stamp is given, or it is 0 and follows from the time. If two rounds
+  // are more than `leap_min` apart, the clocks may have jumped.
+  CutExtension(const peer::LogBase& base, peer::TableCut cut, uint64_t stamp, WallMicros time_us, Duration leap_min);
 
   // The rounds come in the order of their numbers.
   void Add(const peer::LogRound& round);
+  // No further round changes the cut.
   bool is_whole() const;
   // kCorrupt: the rounds so far lack changes.
   Result<peer::TableCut> Finish() &&;
 
  private:
+  void ChooseStamp(const peer::LogRound& round);
+  bool is_closed() const;
+
   uint64_t reader_, base_stamp_;
-  WallMicros last_time_us_;
+  bool goes_by_time_;
+  WallMicros leap_min_us_, leap_us_ = 0, last_time_us_ = 0;
   peer::TableCut cut_;  // Its versions are those up to which there is no gap.
   std::vector<uint64_t> closed_;
 };

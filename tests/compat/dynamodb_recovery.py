@@ -167,6 +167,8 @@ class Recovery(unittest.TestCase):
         self.start_log(days=7)
         self.assertEqual(self.window()["RecoveryPeriodInDays"], 7)
         self.assert_refused(INVALID, "dynamoctl backup log", "UpdateContinuousBackups", **recovery(True, RecoveryPeriodInDays=8))
+        self.call("UpdateContinuousBackups", **recovery(True))
+        self.assertEqual(self.window()["RecoveryPeriodInDays"], 7)
         self.cluster.administer("backup", "log", "--stop")
         self.assertEqual(self.window(), OFF)
         self.assert_refused(INVALID, "dynamoctl backup log", "UpdateContinuousBackups", **recovery(True))

@@ -24,7 +24,7 @@ spec:
   backup:
     credentialsSecret: store-s3
     allowedUrls: [s3://backups/store]  # CHANGE to your bucket, also in backups.yaml.
-    log: {url: s3://backups/store, days: 14}  # CHANGE to the same bucket.
+    log: {url: s3://backups/store, days: 35}  # CHANGE to the same bucket.
   config:
     shards: 1  # One fewer than the requested cores, and at least one.
     dynamodb-port: 8000

@@ -493,15 +493,7 @@ Async<HttpResponse> AdminApi::PutLog(std::string body) {
     co_return JsonError(
         {Errc::kInvalidArgument, "'url' is missing: file:///FOLDER, s3://BUCKET/PREFIX, or empty to stop the log"});
   }
-  LogSettings settings{.url = wanted->url, .take_over = wanted->take_over};
-  if (wanted->days != 0) {
-    settings.days = wanted->days;
-  } else if (!wanted->url.empty()) {
-    const auto running = co_await sources_.recovery->ReadLog();
-    if (!running) co_return JsonError(running.error());
-    if (!running->url.empty()) settings.days = running->days;
-  }
-  auto log = co_await sources_.recovery->SetLog(std::move(settings));
+  auto log = co_await sources_.recovery->SetLog({wanted->url, wanted->days, wanted->take_over});
   // Its own status is 503, which asks for a retry.
   if (!log && log.error().code == Errc::kWrongCluster) log.error().code = Errc::kConflict;
   co_return log ? Json(HttpStatus::ok, ToJson(ToAdmin(*log))) : JsonError(log.error());

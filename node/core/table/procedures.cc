@@ -279,7 +279,6 @@ class ProcedureRun {
     AppendEntry(std::move(entry));
     if (DropFailedReaders(*view_, surroundings_->backlog_max, &fence_))
       view_->Put(layout_.Fence(partition()), Encode(fence_));
-    surroundings_->backlog = BacklogOf(fence_, view_->tally());
   }
 
   void AppendEntry(Bytes entry) {
@@ -617,7 +616,6 @@ class ProcedureRun {
     view_->UseReserve();
     const Sealed sealed = ApplySeal(seal, layout_, partition(), surroundings_->backlog_max, view_, &fence_);
     if (Bytes changed = Encode(fence_); changed != ValueAt(0)) PutAt(0, std::move(changed));
-    surroundings_->backlog = BacklogOf(fence_, view_->tally());
     return sealed;
   }
 

@@ -25,7 +25,6 @@ struct Surroundings {
 
   uint64_t backlog_max = UINT64_MAX;  // For a reader of the feed (rule R9).
 
-  std::optional<uint64_t> backlog = {};  // Of the slowest reader, if the call has looked.
   size_t swept_bytes = 0;
   bool added_tasks = false, added_lock = false, added_to_feed = false;
   std::optional<uint32_t> probed_prefix =

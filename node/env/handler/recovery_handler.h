@@ -13,8 +13,8 @@ namespace dynamo {
 struct LogSettings {
   static constexpr uint32_t kDaysMax = 3650, kDaysByDefault = 35;
 
-  std::string url;  // Empty: the log stops, and its files stay.
-  uint32_t days = kDaysByDefault;
+  std::string url;         // Empty: the log stops, and its files stay.
+  uint32_t days = 0;       // 0: those of the running log or of the folder's, or else the default.
   bool take_over = false;  // The folder may have the log of another cluster, which then can no longer write there.
 };
 
@@ -64,15 +64,15 @@ class RecoveryHandler {
   // On shard 0: what this node has last read, with the lag of now. It is up to 5 s old while the catalog answers.
   virtual LogStatus LastSeenLog() const = 0;
   // Starts, changes or stops the log. A repetition changes nothing. kInvalidArgument: the URL or the days.
-  // kWrongCluster: the folder has the log of another cluster.
+  // kWrongCluster: the folder has the log of another cluster. kConflict: the tables of that log are not restored yet.
   virtual Async<Result<LogStatus>> SetLog(LogSettings settings) = 0;
 
   // The pin has all writes that were acknowledged before the call, and none that begin after it. kConflict: the log is
   // not current. kTooLarge: there are kPinsMax pins.
   virtual Async<Result<Pin>> CreatePin(std::string name, table::TablePtr table, table::TableSize size) = 0;
-  // kNotFound: there is no such pin, also for a malformed id.
+  // kNotFound: there is no such pin, also for a malformed id. A damaged pin is kLost, and its table has no name.
   virtual Async<Result<Pin>> LoadPin(std::string id) = 0;
-  // The oldest first. Empty without a log.
+  // The oldest first, without damaged ones. Each table has only its name and id. Empty without a log.
   virtual Async<Result<std::vector<Pin>>> ListPins() = 0;
   virtual Async<Status> DeletePin(std::string id) = 0;
 

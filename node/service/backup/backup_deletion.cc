@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/protocol/log_files.h"
+
 namespace dynamo {
 namespace {
 
@@ -99,6 +101,10 @@ Async<Status> DeleteBackups(const ShardContext* shard, BackupStoragePtr storage,
     co_return Fail(Errc::kNotFound, "there is no backup " + id + ", which is to be kept: nothing was deleted");
   }
   std::set<std::string> ids = BackupsToDelete(*backups, job, ToBytes(shard->topology().cluster.value));
+  if (const auto base = std::ranges::find_if(ids, [](const std::string& id) { return RoundInName(id).has_value(); });
+      base != ids.end())
+    co_return Fail(Errc::kConflict,
+                   *base + " is a base of a log, which deletes its bases itself: shorten the log's days instead");
   for (const auto& [mark, reader] : running->alive) {
     if (!reader.reads() || ids.erase(reader.parent()) == 0) continue;
     progress->in_use.push_back(reader.parent());

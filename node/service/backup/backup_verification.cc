@@ -7,7 +7,8 @@
 namespace dynamo {
 
 BackupVerification::BackupVerification(ShardContext* shard, BackupStoragePtr storage, BackupProgressPtr progress)
-    : storage_(std::move(storage)),
+    : shard_(shard),
+      storage_(std::move(storage)),
       progress_(std::move(progress)),
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second) {}
 
@@ -19,10 +20,24 @@ Async<Status> BackupVerification::Run() {
   }
   if (!manifest) co_return Fail(std::move(manifest.error()));
   manifest_ = std::move(*manifest);
-  for (const std::string& gap : manifest_.gaps()) AddGap(progress_.get(), gap);
-  progress_->trees =
-      static_cast<uint64_t>(manifest_.trees_size()) + static_cast<uint64_t>(manifest_.cut().files_size());
+  co_return co_await CheckAll();
+}
+
+Async<Status> BackupVerification::RunOnLog(PlaceInLog place) {
+  const std::string name = ManifestOf(place.base.id());
+  auto manifest = co_await ReadBackupFile<peer::BackupManifest>(storage_, name);
+  if (!manifest) co_return Report(name, manifest.error());
+  manifest_ = std::move(*manifest);
+  if (Status whole = co_await ExtendCut(shard_, std::move(place), &manifest_); !whole)
+    co_return Report("rounds", whole.error());
   progress_->cut_us = manifest_.cut().time_us();
+  co_return co_await CheckAll();
+}
+
+Async<Status> BackupVerification::CheckAll() {
+  for (const std::string& gap : manifest_.gaps()) AddGap(progress_.get(), gap);
+  progress_->trees +=
+      static_cast<uint64_t>(manifest_.trees_size()) + static_cast<uint64_t>(manifest_.cut().files_size());
   for (const peer::BackedUpTree& tree : manifest_.trees()) {
     const Status goes_on = CheckCancelled(*progress_);
     if (!goes_on) co_return goes_on;

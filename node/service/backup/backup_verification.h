@@ -6,7 +6,7 @@
 
 #include "node/service/background/throttle.h"
 #include "node/service/backup/backup_node.h"
-#include "node/service/backup/stored_backups.h"
+#include "node/service/backup/stored_log.h"
 
 namespace dynamo {
 
@@ -18,6 +18,8 @@ class BackupVerification {
   // The progress names what is missing or damaged, and what the backup lacked from the beginning. Errors: the manifest
   // cannot be read, or the storage fails.
   Async<Status> Run();
+  // The same for the base and the changes that a restore of the place reads. The storage is the log's.
+  Async<Status> RunOnLog(PlaceInLog place);
 
  private:
   // What the blocks of one pack should hold.
@@ -25,6 +27,7 @@ class BackupVerification {
     std::string name;
     std::vector<int> blocks;  // Of the index.
   };
+  Async<Status> CheckAll();
   Async<Status> CheckChanges(peer::ChangesFile file);
   Async<Status> CheckTree(peer::BackedUpTree tree);
   Async<Status> CheckPack(Pack pack);
@@ -33,6 +36,7 @@ class BackupVerification {
   // A file that cannot be read is reported. Returns an error if the storage fails: nothing can be said of the backup.
   Status Report(const std::string& file, const Error& error);
 
+  const ShardContext* shard_;
   BackupStoragePtr storage_;
   BackupProgressPtr progress_;
   Throttle throttle_;

@@ -181,14 +181,41 @@ Async<Status> Backups::RunJob(BackupStoragePtr storage, BackupProgressPtr progre
   }
   // The restore finds its base.
   if (progress->job.reads_log()) co_return co_await restore_(&node_, progress);
+  if (kind == BackupJob::Kind::kVerify && progress->job.backup.empty())
+    co_return co_await VerifyLatest(storage, progress);
+  co_return co_await ReadBackup(storage, progress);
+}
+
+Async<Status> Backups::ReadBackup(BackupStoragePtr storage, BackupProgressPtr progress) {
   if (progress->job.backup.empty()) {
     const Result<std::string> latest = co_await LatestBackup(storage, node_.shard);
     if (!latest) co_return Fail(latest.error());
     progress->job.backup = *latest;
   }
   BackupVerification verification(node_.shard, storage, progress);
+  const bool restores = progress->job.kind == BackupJob::Kind::kRestore;
   co_return co_await WhileReading(node_.shard, storage, progress,
-                                  kind == BackupJob::Kind::kRestore ? restore_(&node_, progress) : verification.Run());
+                                  restores ? restore_(&node_, progress) : verification.Run());
+}
+
+Async<Status> Backups::VerifyLatest(BackupStoragePtr storage, BackupProgressPtr progress) {
+  const Status backup = co_await ReadBackup(storage, progress);
+  if (!backup && !(backup.error().code == Errc::kNotFound && progress->job.backup.empty())) co_return backup;
+  BackupJob latest = progress->job;
+  latest.at_us = BackupJob::kLatest;
+  const Result<PlaceInLog> place = co_await FindInLog(node_.shard, std::move(latest));
+  if (!place && place.error().code == Errc::kNotFound) co_return backup;
+  if (!place && place.error().code != Errc::kCorrupt) co_return Fail(place.error());
+  const size_t gaps = progress->gaps.size();
+  Status read;
+  if (place) {
+    BackupVerification verification(node_.shard, place->storage, progress);
+    read = co_await verification.RunOnLog(*place);
+  } else {
+    AddGap(progress.get(), place.error().message);
+  }
+  for (size_t i = gaps; i < progress->gaps.size(); ++i) progress->gaps[i].insert(0, "in the log: ");
+  co_return read;
 }
 
 Async<Result<BackupListing>> Backups::List(std::string url) {

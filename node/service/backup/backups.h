@@ -36,6 +36,10 @@ class Backups : public BackupHandler {
   Status Check(const BackupJob& job) const;
   static Async<> Run(Backups* self, BackupStoragePtr storage, BackupProgressPtr progress);
   Async<Status> RunJob(BackupStoragePtr storage, BackupProgressPtr progress);
+  // Restores or verifies the job's backup, or the latest.
+  Async<Status> ReadBackup(BackupStoragePtr storage, BackupProgressPtr progress);
+  // All that a restore after a loss reads: the latest backup, and the log up to its latest time. One may be absent.
+  Async<Status> VerifyLatest(BackupStoragePtr storage, BackupProgressPtr progress);
 
   BackupNode node_;
   RunRestore restore_;

@@ -12,7 +12,7 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kPagesAtOnce = 16;
+constexpr size_t kFeedPagesAtOnce = 16;
 constexpr size_t kChangesFileBytes = 4u << 20;  // Compressed.
 
 // Collects changes in blocks, and the blocks in one file after another.
@@ -133,7 +133,7 @@ Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request
   ChangesWriter writer(*storage, request.name());
   do {
     std::vector<Async<Result<table::FenceAndPage>>> reads;
-    while (reads.size() < std::min(kPagesAtOnce, waiting.size()))
+    while (reads.size() < std::min(kFeedPagesAtOnce, waiting.size()))
       reads.push_back(calls_->ReadWithFence(waiting[reads.size()]->left()));
     for (Result<table::FenceAndPage>& page : co_await AwaitAll(shard.env.scope, std::move(reads))) {
       PieceReader* const piece = waiting.front();

@@ -7,7 +7,7 @@
 #include "node/core/table/item/codec.h"
 #include "node/service/backup/restored_index.h"
 #include "node/service/backup/stored_log.h"
-#include "node/service/values/table/table_calls.h"
+#include "node/service/values/table/catalog.h"
 #include "node/service/values/table/tables.h"
 
 namespace dynamo {
@@ -28,8 +28,9 @@ Async<Status> ApplyChangedDefinitions(BackupStoragePtr storage, peer::ChangesFil
     if (!records) co_return Fail(records.error());
     for (const peer::BackupRecord& record : records->records()) {
       if (record.bucket() != catalog || record.stamp() < file.lowest() || record.stamp() > cut) continue;
+      // An assignment would keep the space of each deleted definition.
       if (auto& last = (*definitions)[record.key()]; record.stamp() > last.first)
-        last = {record.stamp(), record.object()};
+        std::pair(record.stamp(), record.object()).swap(last);
     }
   }
   co_return Status{};
@@ -120,8 +121,9 @@ Async<Status> Activate(table::TableHandler* tables, peer::RestoredTable restored
 }
 
 // Rule R4: no cut has a restored table as active without all its items.
-Async<> RaiseClockOfCatalog(table::TableCalls* calls) {
-  if (!calls->AreAllUpgraded()) co_return;
+Async<> RaiseClockOfCatalog(table::Catalog* catalog) {
+  if (!catalog->CheckMembersSeal("")) co_return;
+  table::TableCalls* const calls = catalog->calls();
   const table::Seal above_items{table::HighestClock(co_await calls->SealAll({}))};
   co_await calls->SealEach({{table::kCatalogPartition, above_items}});
 }
@@ -205,7 +207,7 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
 
 Async<> ActivateRestoredTables(LocalShard* shard, table::Tables* tables, BackupProgressPtr progress,
                                const peer::RestoreRun* run, bool complete) {
-  if (!run->tables().empty()) co_await RaiseClockOfCatalog(tables->calls());
+  if (!run->tables().empty()) co_await RaiseClockOfCatalog(tables->catalog());
   const TimePoint until = shard->Now() + kTryCatalogFor;
   for (const peer::RestoredTable& restored : run->tables()) {
     if (!complete && !AcceptsGaps(progress->job)) {

@@ -46,6 +46,13 @@ Async<Result<std::vector<std::string>>> ListLastRounds(BackupStoragePtr storage)
   co_return earlier;
 }
 
+Result<peer::LogPin> SummaryOfPin(peer::LogPin pin) {
+  return table::Decode<table::Definition>(pin.definition()).map([&pin](const table::Definition& table) {
+    pin.set_definition(table::Encode(table::Definition{table.name, {table.schema.id, {}}}));
+    return peer::LogPin(pin);  // A copy frees the space of the definition.
+  });
+}
+
 std::string DescribeWindow(const LogWindow& window) {
   constexpr size_t kNamedMax = 8;
   if (window.empty()) return "the log has no base yet";
@@ -71,7 +78,7 @@ Async<Result<StoredLog>> OpenLog(const ShardContext* shard, std::string url) {
   co_return StoredLog{*storage, shard->has_topology() && folder->cluster() == ToBytes(shard->topology().cluster.value)};
 }
 
-Async<Result<peer::LogState>> ReadLastState(BackupStoragePtr storage) {
+Async<Result<peer::LogState>> ReadLastState(BackupStoragePtr storage, std::string* damage) {
   const auto names = co_await ListLastRounds(storage);
   if (!names) co_return Fail(names.error());
   Result<peer::LogState> state;
@@ -81,6 +88,7 @@ Async<Result<peer::LogState>> ReadLastState(BackupStoragePtr storage) {
       return round.state();
     });
     if (state || !IsGoneOrDamaged(state.error())) break;
+    if (damage != nullptr) *damage = "the latest changes are lost: " + state.error().message;
   }
   co_return state;
 }
@@ -100,35 +108,40 @@ Async<Result<peer::LogPin>> ReadPin(BackupStoragePtr storage, std::string id) {
   co_return pin;
 }
 
-Async<Result<std::map<std::string, peer::LogPin>>> ReadPins(const ShardContext* shard, BackupStoragePtr storage) {
+Async<Status> ReadPins(const ShardContext* shard, BackupStoragePtr storage, PinSummaries* known) {
   const size_t id_begins = PinFileOf("").size();
   auto names = co_await storage->List("pins");
   if (!names) co_return Fail(names.error());
-  std::erase_if(*names, [id_begins](const std::string& name) { return !IsPinId(name.substr(id_begins)); });
-  std::map<std::string, peer::LogPin> pins;
+  std::erase_if(*known, [&names](const auto& pin) {
+    return !pin.second || !std::ranges::binary_search(*names, PinFileOf(pin.first));
+  });
+  std::erase_if(*names, [&](const std::string& name) {
+    return !IsPinId(name.substr(id_begins)) || known->contains(name.substr(id_begins));
+  });
   for (size_t next = 0; next < names->size();) {
     for (Result<peer::LogPin>& pin :
          co_await ReadSomeFiles<peer::LogPin>(*shard, storage, std::span(*names).subspan(next))) {
       const std::string& name = (*names)[next++];
-      if (!pin && pin.error().code != Errc::kNotFound) co_return Fail(std::move(pin.error()));
-      if (pin) pins[name.substr(id_begins)] = *std::move(pin);
+      if (!pin && !IsGoneOrDamaged(pin.error())) co_return Fail(std::move(pin.error()));
+      if (pin || pin.error().code == Errc::kCorrupt) (*known)[name.substr(id_begins)] = pin.and_then(SummaryOfPin);
     }
   }
-  co_return pins;
+  co_return Status{};
 }
 
 Async<> ListLog(const ShardContext* shard, std::string url, BackupListing* listing) {
   const Result<StoredLog> log = co_await OpenLog(shard, std::move(url));
   if (!log && log.error().code != Errc::kNotFound) listing->log_error = log.error().message;
   if (!log) co_return;
-  const Result<peer::LogState> state = co_await ReadLastState(log->storage);
-  const auto pins = co_await ReadPins(shard, log->storage);
-  if (!state || !pins) listing->log_error = (state ? pins.error() : state.error()).message;
+  const Result<peer::LogState> state = co_await ReadLastState(log->storage, &listing->log_error);
+  PinSummaries pins;
+  const Status read = co_await ReadPins(shard, log->storage, &pins);
+  if (!state || !read) listing->log_error = (state ? read.error() : state.error()).message;
   if (state) listing->log = IntervalsOf(*state);
-  if (!pins) co_return;
-  for (const auto& [id, pin] : *pins) {
-    const std::string table = table::Decode<table::Definition>(pin.definition()).value_or(table::Definition()).name;
-    listing->pins.push_back({id, pin.name(), table, pin.time_us()});
+  for (const auto& [id, pin] : pins) {
+    const auto table = table::Decode<table::Definition>(pin ? pin->definition() : "");
+    listing->pins.push_back(table ? PinSummary{id, pin->name(), table->name, pin->time_us()}
+                                  : PinSummary{id, pin.error().message, ""});
   }
 }
 
@@ -141,13 +154,15 @@ Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job) {
   if (!job.pin.empty()) pin = co_await ReadPin(log->storage, job.pin);
   if (!pin) co_return Fail(pin.error());
   for (const TimePoint until = shard->Now() + kRoundAwaitedFor;;) {
-    const Result<peer::LogState> state = co_await ReadLastState(log->storage);
+    std::string damage;
+    const Result<peer::LogState> state = co_await ReadLastState(log->storage, &damage);
     if (!state) co_return Fail(state.error());
+    if (!damage.empty() && job.at_us == BackupJob::kLatest) co_return Fail(Errc::kCorrupt, damage);
     const LogWindow window = IntervalsOf(*state);
     const WallMicros latest = window.empty() ? 0 : window.back().latest_us;
     const WallMicros time = !job.pin.empty() ? pin->time_us() : job.at_us == BackupJob::kLatest ? latest : job.at_us;
     if (const peer::LogBase* const base = job.pin.empty() ? BaseFor(*state, time) : BaseFor(*state, *pin))
-      co_return PlaceInLog{log->storage, *base, time, pin->cut(), state->time_us()};
+      co_return PlaceInLog{log->storage, *base, time, pin->cut()};
     const bool may_come =
         log->is_own && IsCurrent(*state) && time > latest &&
         time <= TimeOfCuts(*shard) + static_cast<WallMicros>(shard->config->log_round_interval.count());
@@ -162,7 +177,7 @@ Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job) {
 
 Async<Status> ExtendCut(const ShardContext* shard, PlaceInLog place, peer::BackupManifest* manifest) {
   const peer::LogBase& base = place.base;
-  CutExtension cut(base, manifest->cut(), place.stamp, place.time_us, place.last_round_us);
+  CutExtension cut(base, manifest->cut(), place.stamp, place.time_us, 2 * shard->config->log_round_interval);
   for (uint64_t folder = base.first_round() / kRoundsOfAFolder;
        !cut.is_whole() && folder <= base.last_round() / kRoundsOfAFolder; ++folder) {
     auto names = co_await place.storage->List(LogFolderOf("rounds", folder));

@@ -24,15 +24,18 @@ struct StoredLog {
 };
 // `url`: as users give it. kNotFound: there is no log. `shard` outlives all these calls.
 Async<Result<StoredLog>> OpenLog(const ShardContext* shard, std::string url);
-// As of the last round that can be read. Empty: there is none.
-Async<Result<peer::LogState>> ReadLastState(BackupStoragePtr storage);
+// As of the last round that can be read. Empty: there is none. `damage`, unless it is nullptr, gets the error of a
+// later round.
+Async<Result<peer::LogState>> ReadLastState(BackupStoragePtr storage, std::string* damage = nullptr);
 
 LogWindow IntervalsOf(const peer::LogState& state);
 
 // kNotFound: there is no such pin.
 Async<Result<peer::LogPin>> ReadPin(BackupStoragePtr storage, std::string id);
-// By id, so the oldest first.
-Async<Result<std::map<std::string, peer::LogPin>>> ReadPins(const ShardContext* shard, BackupStoragePtr storage);
+// By id, so the oldest first. Each definition has only the name and the id. An error is kCorrupt.
+using PinSummaries = std::map<std::string, Result<peer::LogPin>>;
+// A pin never changes, so this reads only those that `known` lacks. `known` outlives the call.
+Async<Status> ReadPins(const ShardContext* shard, BackupStoragePtr storage, PinSummaries* known);
 
 // Adds the window and the pins, or why they cannot be read.
 Async<> ListLog(const ShardContext* shard, std::string url, BackupListing* listing);
@@ -43,7 +46,6 @@ struct PlaceInLog {
   peer::LogBase base;
   WallMicros time_us = 0;
   uint64_t stamp = 0;  // Only of a pin.
-  WallMicros last_round_us = 0;
 };
 // The job has a time or a pin. Waits up to a minute for this cluster's log to reach it. kNotFound: the log lacks it.
 Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job);

@@ -38,7 +38,8 @@ Async<Status> TableCut::During(Async<Status> snapshots) {
   co_await Repeat(&TableCut::Begin, kCutBeginsWithin);
   const Awaited<Status> taken(env.scope);
   env.scope->Spawn(PassResult(std::move(snapshots), taken));
-  while (whole_ && !co_await taken.WaitUntil(env.clock, env.clock->Now() + kCutRoundEvery)) {
+  for (TimePoint next = env.clock->Now() + kCutRoundEvery; whole_ && !co_await taken.WaitUntil(env.clock, next);) {
+    next = env.clock->Now() + kCutRoundEvery;
     FeedReader::Seals seals;
     // The next round repeats what this one misses.
     static_cast<void>(co_await RunRound(&seals));

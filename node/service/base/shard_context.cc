@@ -41,9 +41,8 @@ WallMicros ShardContext::CorrectedWallTime() const {
 }
 
 WallMicros ShardContext::MedianWallTime() const {
-  if (2 * (view_->clocks.clocks + 1) < topology().members.size() &&
-      2 * (view_->clocks.clocks + 1) < topology().MemberIds().size())
-    return 0;
+  // Of two clocks the lower one counts, so one wrong clock is never ahead here.
+  if (view_->clocks.clocks == 0 && topology().MemberIds().size() > 2) return 0;
   const WallMicros wall = env.clock->WallNow();
   return wall - static_cast<WallMicros>(view_->clocks.Off(wall, Now()).count());
 }

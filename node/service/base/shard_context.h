@@ -63,7 +63,7 @@ class ShardContext {
   // The wall clock, or that of the other members if this node's is wrong.
   // Whatever judges expiry uses this: WallNow and CheckClock are two readings, between which a clock may jump.
   WallMicros CorrectedWallTime() const;
-  // The median of the members' clocks, also if this node's differs only a little. 0: fewer than half of them are known.
+  // The median of the members' clocks, also if this node's differs only a little. 0: no other clock is known.
   WallMicros MedianWallTime() const;
   // The clock of another member is known, or there is no other member.
   bool IsClockCompared() const;

@@ -157,6 +157,11 @@ std::optional<Ballot> Groups::TermLed(const GroupId& id) const {
   return group->second->acceptor.promise();
 }
 
+Tally Groups::TallyOf(const GroupId& id) const {
+  const auto group = groups_.find(id);
+  return group == groups_.end() ? Tally() : group->second->acceptor.slot().head.tally;
+}
+
 Async<GroupState> Groups::Describe(GroupId id) {
   Call nothing{.group = id, .keys = {}, .mode = peer::GroupCall::READ};
   const Reply read = co_await Run(Until(shard_->Now() + 2 * Sender::kWithoutMajorityMax, std::move(nothing)));

@@ -67,6 +67,8 @@ class Groups {
 
   // nullopt: this shard does not lead the group.
   std::optional<Ballot> TermLed(const GroupId& id) const;
+  // Of the last step that this node has accepted.
+  Tally TallyOf(const GroupId& id) const;
   // Finds the leader by a read. The group is of this shard.
   Async<GroupState> Describe(GroupId id);
 

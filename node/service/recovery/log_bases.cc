@@ -53,9 +53,7 @@ void LogBases::OnRound() {
 }
 
 void LogBases::OnState() {
-  const peer::LogState& state = record_->last_seen();
-  if (making_ != nullptr && state.next_round() >= RoundInName(making_->job.backup) && state.reader() != making_for_)
-    making_->cancelled = true;
+  if (making_ != nullptr && record_->last_seen().reader() != making_for_) making_->cancelled = true;
 }
 
 // ---- Bases
@@ -73,6 +71,7 @@ Async<Status> LogBases::MakeBase(peer::LogState state) {
   const Result<BackupStoragePtr> storage = co_await OpenOwnLog(shard_, state.url());
   if (!storage) co_return Fail(storage.error());
   making_ = JobInLog(state, NewBaseId(state.next_round(), shard_->env.random->Secret()));
+  making_->job.full = NeedsFullBase(state, TimeOfCuts(*shard_), shard_->config->log_day);
   making_for_ = state.reader();
   BackupCreation creation(node_, *storage, making_, BackupCreation::Purpose::kBase);
   const Status made = co_await creation.Run();
@@ -147,13 +146,14 @@ Async<Status> LogBases::Tidy() {
 }
 
 Async<Result<std::set<std::string>>> LogBases::NeededBases(BackupStoragePtr storage, peer::LogState state) {
-  const auto pins = co_await ReadPins(shard_, storage);
-  if (!pins) co_return Fail(pins.error());
+  PinSummaries pins;
+  if (Status read = co_await ReadPins(shard_, storage, &pins); !read) co_return Fail(std::move(read.error()));
   const Result<RunningBackups> running = co_await ReadRunning(storage, shard_->CorrectedWallTime());
   if (!running) co_return Fail(running.error());
   std::set<std::string> needed;
-  for (const auto& [id, pin] : *pins) {
-    if (const peer::LogBase* const base = BaseFor(state, pin)) needed.insert(base->id());
+  for (const auto& [id, pin] : pins) {
+    if (!pin) continue;
+    if (const peer::LogBase* const base = BaseFor(state, *pin)) needed.insert(base->id());
   }
   for (const auto& [id, mark] : running->alive) {
     if (mark.reads()) needed.insert(mark.parent());

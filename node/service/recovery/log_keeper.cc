@@ -39,12 +39,27 @@ LogKeeper::LogKeeper(const BackupNode* node, LogRecord* record, Backups::RunRest
 }
 
 void LogKeeper::OnRecord(const table::Record& record) {
-  if (!record_->OnRead(record) || record.value.empty()) return;
+  if (!record_->OnRead(record)) return;
+  if (record.value.empty() && !last_settings_.url.empty()) resuming_.Wake();
+  if (record.value.empty()) return;
+  last_settings_ = {record_->last_seen().url(), record_->last_seen().days()};
   rounds_.Wake();
   bases_.OnState();
   restores_.Wake();
   if (!std::exchange(measures_, true))
     Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Measure(); });
+}
+
+// A log that was stopped leaves its time in the state.
+Async<Result<Duration>> LogKeeper::Resume() {
+  const Result<peer::LogState> stored = co_await record_->Update([this](peer::LogState* state) {
+    if (state->started_us() != 0) return false;
+    state->set_url(last_settings_.url);
+    state->set_days(last_settings_.days);
+    state->set_started_us(TimeOfCuts(*shard_));
+    return true;
+  });
+  co_return stored.map([](const peer::LogState&) { return Job::kUntilWoken; });
 }
 
 void LogKeeper::Measure() {

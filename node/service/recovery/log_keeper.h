@@ -17,6 +17,8 @@ class LogKeeper {
  private:
   // After each refresh of the catalog.
   void OnRecord(const table::Record& record);
+  // Starts the log again after the catalog was lost with its state.
+  Async<Result<Duration>> Resume();
   void Measure();
 
   ShardContext* shard_;
@@ -26,6 +28,8 @@ class LogKeeper {
   TableRestores restores_;
   Gauge &lag_, &ahead_, &holes_, &current_;
   bool measures_ = false;
+  LogSettings last_settings_;
+  Job resuming_{shard_->env, [this] { return Resume(); }};
 };
 
 }  // namespace dynamo

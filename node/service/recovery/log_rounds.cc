@@ -1,5 +1,8 @@
 #include "node/service/recovery/log_rounds.h"
 
+#include <fmt/format.h>
+
+#include "common/base/text.h"
 #include "node/service/values/table/tables.h"
 
 namespace dynamo {
@@ -97,23 +100,47 @@ Async<Status> LogRounds::BeginReader() {
   co_return stored.map([](const peer::LogState&) {});
 }
 
+Async<Result<bool>> LogRounds::BeginHole(std::string cause, std::function<bool(const peer::LogState&)> has_failed) {
+  bool ends = false;
+  const Result<peer::LogState> stored = co_await record_->Update([&](peer::LogState* now) {
+    ends = now->reader() == reader_->id() && has_failed(*now);
+    if (ends) EndReader(now);
+    return ends;
+  });
+  if (!stored) co_return Fail(stored.error());
+  const LogWindow window = IntervalsOf(*stored);
+  if (ends) {
+    shard_->env.log.Warn("table_log_hole since={} cause={}",
+                         FormatLogTime(window.empty() ? stored->started_us() : window.back().latest_us), Quoted(cause));
+  }
+  co_return ends;
+}
+
+// After all volumes went back to snapshots, the partitions give out versions that the folder has with other changes. A
+// former leader may have written one round that the catalog lacks.
+Async<Result<bool>> LogRounds::ContinuesFolder(BackupStoragePtr storage) {
+  if (compared_reader_ == reader_->id()) co_return true;
+  const Result<peer::LogState> stored = co_await ReadLastState(std::move(storage));
+  if (!stored) co_return Fail(stored.error());
+  const Result<bool> ended = co_await BeginHole(
+      "the folder has later rounds than the cluster",
+      [next = stored->next_round()](const peer::LogState& now) { return next > now.next_round() + 1; });
+  if (ended == false) compared_reader_ = reader_->id();
+  co_return ended.map(std::logical_not());
+}
+
 Async<Status> LogRounds::RunRound(peer::LogState state) {
   const uint64_t id = reader_->id();
   FeedReader::Seals seals = co_await reader_->Seal(state.clock());
   if (seals.dropped_by) {
-    const LogWindow window = IntervalsOf(state);
-    shard_->env.log.Warn("table_log_hole partition={} since={}", *seals.dropped_by,
-                         FormatLogTime(window.empty() ? state.started_us() : window.back().latest_us));
-    const Result<peer::LogState> stored = co_await record_->Update([id](peer::LogState* now) {
-      if (now->reader() != id) return false;
-      EndReader(now);
-      return true;
-    });
-    co_return stored.map([](const peer::LogState&) {});
+    std::string cause = fmt::format("partition {} has dropped changes", *seals.dropped_by);
+    co_return (co_await BeginHole(std::move(cause), [](const peer::LogState&) { return true; })).map([](bool) {});
   }
   const Result<BackupStoragePtr> storage = co_await OpenOwnLog(shard_, state.url());
-  Status copied = storage.map([](const BackupStoragePtr&) {});
-  if (storage) {
+  const Result<bool> continues = storage ? co_await ContinuesFolder(*storage) : Fail(storage.error());
+  if (continues == false) co_return Status{};
+  Status copied = continues.map([](bool) {});
+  if (copied) {
     peer::CopyChanges request;
     request.set_url(LogUrlOf(state.url()));
     request.set_proof("folder");

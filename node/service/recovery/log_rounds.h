@@ -29,6 +29,11 @@ class LogRounds {
   Async<Status> ChooseReader(std::string url);
   Async<Status> BeginReader();
   Async<Status> RunRound(peer::LogState state);
+  // Once for each reader at this node. Ends the reader, and returns false, if the folder has later rounds than the
+  // catalog.
+  Async<Result<bool>> ContinuesFolder(BackupStoragePtr storage);
+  // Ends the reader if `has_failed` holds for the present state, and returns whether it does.
+  Async<Result<bool>> BeginHole(std::string cause, std::function<bool(const peer::LogState&)> has_failed);
   // The manifest, the state, and then the cursors.
   Async<Status> StoreRound(BackupStoragePtr storage, peer::LogState state, FeedReader::Seals seals);
 
@@ -37,6 +42,7 @@ class LogRounds {
   LogRecord* record_;
   std::function<void()> on_round_;
   std::optional<FeedReader> reader_;
+  uint64_t compared_reader_ = 0;
   FailureLog failures_{LogLevel::kWarn, "table_log_waits"};
   Job job_;
 };

@@ -3,11 +3,16 @@
 #include <fmt/format.h>
 
 #include "common/base/text.h"
+#include "node/env/async/awaited.h"
 #include "node/service/backup/restored_tables.h"
 #include "node/service/recovery/log_keeper.h"
 
 namespace dynamo {
 namespace {
+
+constexpr Duration kPinRequestMax = std::chrono::seconds(15);
+
+Error DestinationIsLate() { return {Errc::kTimeout, "the destination of the log of tables does not answer"}; }
 
 Error NoLog() {
   return {Errc::kUnsupported, "the cluster has no log of tables; start one with dynamoctl backup log URL"};
@@ -49,15 +54,31 @@ Async<Result<LogStatus>> Recovery::ReadLog() {
   });
 }
 
+// Otherwise the latest time of the log would be that of an empty cluster.
+Async<Status> Recovery::CheckHasTablesOf(BackupStoragePtr storage) {
+  const auto own = co_await tables_->List("", /*limit=*/1, table::kNoDeadline);
+  if (!own || !own->empty()) co_return own.map([](const auto&) {});
+  const Result<peer::LogState> state = co_await ReadLastState(storage);
+  if (!state || state->bases().empty()) co_return state.map([](const auto&) {});
+  const auto base = co_await ReadBackupFile<peer::BackupManifest>(storage, ManifestOf(state->bases().rbegin()->id()));
+  if (!base) co_return Fail(base.error());
+  if (base->whole_tables().ids().empty() && state->bytes_since_base() == 0) co_return Status{};
+  co_return Fail(Errc::kConflict,
+                 "the log has tables, and this cluster has none: restore the tables before you take the log over, or "
+                 "use another folder");
+}
+
 Async<Status> Recovery::ClaimFolder(LogSettings settings) {
   const Result<StoredLog> there = co_await OpenLog(shard_, settings.url);
   if (there && there->is_own) co_return Status{};
   if (there && !settings.take_over) {
-    co_return Fail(Errc::kWrongCluster, settings.url +
-                                            " has the log of another cluster: use another folder or, if that "
-                                            "cluster is gone, take its log over (--take-over)");
+    co_return Fail(Errc::kWrongCluster,
+                   settings.url +
+                       " has the log of another cluster: use another folder or, if that "
+                       "cluster is gone, restore its tables and then take its log over (--take-over)");
   }
   if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
+  if (Status restored = there ? co_await CheckHasTablesOf(there->storage) : Status{}; !restored) co_return restored;
   // What this cluster has logged there is gone, or another cluster has gone on from it.
   const Result<peer::LogState> stopped = co_await record_.Update([&settings](peer::LogState* state) {
     if (state->url().empty() || LogUrlOf(state->url()) != LogUrlOf(settings.url)) return false;
@@ -72,14 +93,30 @@ Async<Status> Recovery::ClaimFolder(LogSettings settings) {
   co_return co_await (*storage)->Put(kLogFolderFile, EncodeBackupBlock(folder));
 }
 
+Async<Result<uint32_t>> Recovery::LongestDays(std::string url) {
+  const Result<peer::LogState> running = co_await record_.Read();
+  if (!running) co_return Fail(running.error());
+  const uint32_t days = running->url().empty() ? 0 : running->days();
+  if (days != 0 && LogUrlOf(running->url()) == LogUrlOf(url)) co_return days;
+  const Result<StoredLog> there = co_await OpenLog(shard_, std::move(url));
+  if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
+  const Result<peer::LogState> stored = there ? co_await ReadLastState(there->storage) : peer::LogState();
+  if (!stored) co_return Fail(stored.error());
+  const uint32_t longest = std::max(days, stored->days());
+  co_return longest != 0 ? longest : LogSettings::kDaysByDefault;
+}
+
 Async<Result<LogStatus>> Recovery::SetLog(LogSettings settings) {
   const bool stops = settings.url.empty();
   if (Status serving = shard_->CheckServing(); !serving) co_return Fail(std::move(serving.error()));
-  if (!stops && (settings.days == 0 || settings.days > LogSettings::kDaysMax))
+  if (!stops && settings.days > LogSettings::kDaysMax)
     co_return Fail(Errc::kInvalidArgument, fmt::format("the log keeps 1 to {} days", LogSettings::kDaysMax));
   if (!stops) {
-    const Status upgraded = CheckMembersSupport(*shard_->view(), kRelease030Version, "the log of tables");
+    const Status upgraded = tables_->catalog()->CheckMembersSeal("the log of tables");
     if (!upgraded) co_return Fail(Errc::kUnsupported, upgraded.error().message);
+    const Result<uint32_t> days = settings.days != 0 ? settings.days : co_await LongestDays(settings.url);
+    if (!days) co_return Fail(days.error());
+    settings.days = *days;
     Status ready = co_await ClaimFolder(settings);
     if (ready) ready = co_await tables_->EnsureType();
     if (!ready) co_return Fail(std::move(ready.error()));
@@ -119,7 +156,39 @@ Async<Status> Recovery::ChooseCut(peer::LogPin* pin) {
   co_return table::CheckAllSealed(co_await calls.SealAll({pin->cut()}));
 }
 
+template <class T>
+Async<Result<T>> Recovery::AfterOthers(Async<Result<T>> work, TimePoint deadline) {
+  const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
+  if (!turn) co_return Fail(Errc::kOverloaded, "overload: too many requests wait for the destination of the log");
+  if (shard_->Now() >= deadline) co_return Fail(DestinationIsLate());
+  co_return co_await std::move(work);
+}
+
+template <class T>
+Async<Result<T>> Recovery::InTurn(Async<Result<T>> work) {
+  const TimePoint deadline = shard_->Now() + kPinRequestMax;
+  const Awaited<Result<T>> result(shard_->env.scope);
+  shard_->env.scope->Spawn(PassResult(AfterOthers(std::move(work), deadline), result));
+  if (!co_await result.WaitUntil(shard_->env.clock, deadline)) co_return Fail(DestinationIsLate());
+  co_return result.Take();
+}
+
 Async<Result<Pin>> Recovery::CreatePin(std::string name, table::TablePtr table, table::TableSize size) {
+  peer::LogPin pin;
+  pin.set_name(std::move(name));
+  pin.set_definition(table::Encode(table->definition));
+  pin.set_items(size.items);
+  pin.set_bytes(size.bytes);
+  return InTurn(WritePin(std::move(pin), shard_->Now() + kPinRequestMax));
+}
+
+Async<Result<Pin>> Recovery::LoadPin(std::string id) { return InTurn(ReadOnePin(std::move(id))); }
+
+Async<Result<std::vector<Pin>>> Recovery::ListPins() { return InTurn(ReadAllPins()); }
+
+Async<Status> Recovery::DeletePin(std::string id) { return InTurn(RemovePin(std::move(id))); }
+
+Async<Result<Pin>> Recovery::WritePin(peer::LogPin pin, TimePoint deadline) {
   const Result<RunningLog> log = co_await OpenRunningLog();
   if (!log) co_return Fail(log.error());
   if (!IsCurrent(log->state)) co_return Fail(Errc::kConflict, "the log of tables waits for a base");
@@ -127,12 +196,8 @@ Async<Result<Pin>> Recovery::CreatePin(std::string name, table::TablePtr table, 
   if (!others) co_return Fail(others.error());
   if (others->size() >= kPinsMax)
     co_return Fail(Errc::kTooLarge, fmt::format("there is a limit of {} backups of tables", kPinsMax));
-  peer::LogPin pin;
-  pin.set_name(std::move(name));
+  if (shard_->Now() >= deadline) co_return Fail(DestinationIsLate());
   pin.set_reader(log->state.reader());
-  pin.set_definition(table::Encode(table->definition));
-  pin.set_items(size.items);
-  pin.set_bytes(size.bytes);
   if (Status chosen = co_await ChooseCut(&pin); !chosen) co_return Fail(std::move(chosen.error()));
   const std::string id = NewPinId(pin.time_us(), shard_->env.random->Secret());
   if (Status put = co_await log->storage->Put(PinFileOf(id), EncodeBackupBlock(pin)); !put)
@@ -140,30 +205,30 @@ Async<Result<Pin>> Recovery::CreatePin(std::string name, table::TablePtr table, 
   co_return PinOf(id, pin, log->state);
 }
 
-Async<Result<Pin>> Recovery::LoadPin(std::string id) {
+Async<Result<Pin>> Recovery::ReadOnePin(std::string id) {
   const Result<RunningLog> log = co_await OpenRunningLog();
   if (!log) co_return Fail(log.error());
-  co_return (co_await ReadPin(log->storage, id)).and_then([&](const peer::LogPin& pin) {
-    return PinOf(id, pin, log->state);
+  Result<Pin> pin = (co_await ReadPin(log->storage, id)).and_then([&](const peer::LogPin& stored) {
+    return PinOf(id, stored, log->state);
   });
+  if (pin || pin.error().code != Errc::kCorrupt) co_return pin;
+  co_return Pin{id, "damaged", {}, {}, 0, Pin::State::kLost};
 }
 
-Async<Result<std::vector<Pin>>> Recovery::ListPins() {
+Async<Result<std::vector<Pin>>> Recovery::ReadAllPins() {
   std::vector<Pin> pins;
   const Result<RunningLog> log = co_await OpenRunningLog();
   if (!log && log.error().code == NoLog().code && record_.last_seen().url().empty()) co_return pins;
   if (!log) co_return Fail(log.error());
-  const auto stored = co_await ReadPins(shard_, log->storage);
-  if (!stored) co_return Fail(stored.error());
-  for (const auto& [id, one] : *stored) {
-    Result<Pin> pin = PinOf(id, one, log->state);
-    if (!pin) co_return Fail(std::move(pin.error()));
-    pins.push_back(*std::move(pin));
+  if (Status read = co_await ReadPins(shard_, log->storage, &pins_); !read) co_return Fail(std::move(read.error()));
+  for (const auto& [id, summary] : pins_) {
+    if (Result<Pin> pin = summary ? PinOf(id, *summary, log->state) : Fail(summary.error()))
+      pins.push_back(*std::move(pin));
   }
   co_return pins;
 }
 
-Async<Status> Recovery::DeletePin(std::string id) {
+Async<Status> Recovery::RemovePin(std::string id) {
   const Result<RunningLog> log = co_await OpenRunningLog();
   if (!log) co_return Fail(log.error());
   // A damaged pin can be deleted, too.
@@ -181,13 +246,12 @@ Async<Status> Recovery::DeletePin(std::string id) {
 // ---- Restores
 
 Async<Result<table::Definition>> Recovery::StartRestore(TableRestore restore) {
-  const Result<peer::LogState> state = co_await record_.Read();
-  if (!state) co_return Fail(state.error());
-  if (state->url().empty()) co_return Fail(NoLog());
+  const Result<RunningLog> log = co_await InTurn(OpenRunningLog());
+  if (!log) co_return Fail(log.error());
   table::Definition target = AsEmptyTable(std::move(restore.target));
   target.restored_by = shard_->env.random->Secret() | 1;
   target.restored_from = 0;
-  target.restoring = {state->url(), restore.source_id, restore.pin.empty() ? restore.time_us : 0, restore.pin};
+  target.restoring = {log->state.url(), restore.source_id, restore.pin.empty() ? restore.time_us : 0, restore.pin};
   co_return co_await tables_->Create(std::move(target), tables_->NewDeadline());
 }
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "node/env/handler/recovery_handler.h"
-#include "node/service/backup/stored_backups.h"
+#include "node/service/backup/stored_log.h"
 #include "node/service/recovery/log_record.h"
 #include "node/service/values/table/tables.h"
 
@@ -26,11 +26,27 @@ class Recovery final : public RecoveryHandler {
   Async<Result<table::Definition>> StartRestore(TableRestore restore) override;
 
  private:
+  static constexpr size_t kWaitingMax = 32;
+
   struct RunningLog {
     peer::LogState state;
     BackupStoragePtr storage;
   };
   Async<Result<RunningLog>> OpenRunningLog();
+  // The requests about pins take turns, and are answered in time even if the destination hangs.
+  template <class T>
+  Async<Result<T>> InTurn(Async<Result<T>> work);
+  template <class T>
+  Async<Result<T>> AfterOthers(Async<Result<T>> work, TimePoint deadline);
+  // Each of these four runs in its turn. No pin is made after the deadline.
+  Async<Result<Pin>> WritePin(peer::LogPin pin, TimePoint deadline);
+  Async<Result<Pin>> ReadOnePin(std::string id);
+  Async<Result<std::vector<Pin>>> ReadAllPins();
+  Async<Status> RemovePin(std::string id);
+  // For a log that names no days, so that it shortens no window.
+  Async<Result<uint32_t>> LongestDays(std::string url);
+  // kConflict: the log has tables, and this cluster has none.
+  Async<Status> CheckHasTablesOf(BackupStoragePtr storage);
   // Makes the folder this cluster's.
   Async<Status> ClaimFolder(LogSettings settings);
   // Rule R13. Sets the cut and its time.
@@ -39,6 +55,8 @@ class Recovery final : public RecoveryHandler {
   table::Tables* tables_;
   LocalShard* shard_;
   LogRecord record_;
+  Mutex turns_{shard_->env.scope, kWaitingMax};
+  PinSummaries pins_;
 };
 
 }  // namespace dynamo

@@ -29,7 +29,8 @@ std::string NormalRestoreTime(const std::string& text) {
 }
 
 Result<uint64_t> TimeInLog(const admin::Backups& folder, const std::string& url, const std::string& time) {
-  if (!folder.log_error.empty()) return Fail(Errc::kUnavailable, folder.log_error);
+  if (!folder.log_error.empty() && (folder.log.empty() || !ParseRestoreTime(time)))
+    return Fail(Errc::kUnavailable, folder.log_error);
   if (folder.log.empty()) {
     return Fail(Errc::kNotFound,
                 fmt::format("there is no log of tables in {}, or the release of the nodes cannot read one", url));

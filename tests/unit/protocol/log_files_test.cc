@@ -51,9 +51,9 @@ class LogOfOnePartition : public ::testing::Test {
     peer::TableCut of_base;
     of_base.set_stamp(base->cut());
     of_base.add_versions(base->first_round());
-    CutExtension cut(*base, of_base, 0, time, state_.time_us());
+    CutExtension cut(*base, of_base, 0, time, /*leap_min=*/Duration(20));
     for (const peer::LogRound& round : rounds_) {
-      if (round.number() >= base->first_round()) cut.Add(round);
+      if (round.number() >= base->first_round() && !cut.is_whole()) cut.Add(round);
     }
     return std::move(cut).Finish();
   }
@@ -103,6 +103,36 @@ TEST_F(LogOfOnePartition, TakesTheClockOfTheNextRoundWhileStampsAreAhead) {
   for (const WallMicros time : {130u, 140u, 150u}) RunRound(time, /*ahead=*/8900);
   EXPECT_THAT(WindowOf(state_), ElementsAre(Pair(100, 140)));
   EXPECT_EQ(CutFor(105).value().stamp(), 105u);
+  EXPECT_EQ(CutFor(135).value().stamp(), 9040u);
+}
+
+TEST_F(LogOfOnePartition, IgnoresTheRoundsOfClocksThatWereAheadAlsoOnceTheirTimeHasCome) {
+  MakeBase(100);
+  for (const WallMicros time : {110u, 220u, 230u}) RunRound(time);
+  for (WallMicros time = 140; time <= 250; time += 10) RunRound(time, /*ahead=*/std::max<WallMicros>(time, 231) - time);
+  EXPECT_EQ(CutFor(115).value().stamp(), 115u) << "just before the jump";
+  EXPECT_EQ(CutFor(175).value().stamp(), 231u);
+  EXPECT_EQ(CutFor(245).value().stamp(), 245u);
+}
+
+TEST_F(LogOfOnePartition, KeepsTheTimesFromBeforeTheClocksFellBehind) {
+  MakeBase(100);
+  for (WallMicros time = 110; time <= 200; time += 10) RunRound(time);
+  for (const WallMicros time : {120u, 130u, 140u}) RunRound(time, /*ahead=*/201 - time);
+  for (const WallMicros time : {10u, 20u}) RunRound(time, /*ahead=*/201 - time);
+  EXPECT_FALSE(NeedsBase(state_, 20, Duration(240)));
+  RunRound(240);
+  EXPECT_THAT(WindowOf(state_), ElementsAre(Pair(100, 240)));
+  EXPECT_EQ(CutFor(125).value().stamp(), 125u);
+}
+
+TEST_F(LogOfOnePartition, GoesOnWithTheEarlierBaseAfterOneFromTheFuture) {
+  MakeBase(100);
+  RunRound(110);
+  MakeBase(9000);
+  RunRound(9010);
+  for (const WallMicros time : {130u, 140u, 150u}) RunRound(time, /*ahead=*/8900);
+  EXPECT_THAT(WindowOf(state_), ElementsAre(Pair(100, 140)));
   EXPECT_EQ(CutFor(135).value().stamp(), 9040u);
 }
 

@@ -88,7 +88,11 @@ std::string NamesText(const admin::BackupOperation& operation) {
 
 std::string OutcomeOfLogText(const admin::Backup& job, const admin::BackupOperation& operation) {
   const std::string time = admin::MomentText(job.cut_ms);
-  if (admin::RestoredNothing(job)) return fmt::format("the log has no objects{} at {}", NamesText(operation), time);
+  if (admin::RestoredNothing(job))
+    return fmt::format(
+        "the log has no tables{} at {}; if a new cluster has taken the log over, name a time before the hole that "
+        "backup list shows",
+        NamesText(operation), time);
   return fmt::format("tables as of {}: {}, {} {}", time, CountText(job.objects, "object"), BytesText(job.bytes),
                      operation.dry_run ? "would be restored" : "restored");
 }
@@ -103,7 +107,11 @@ std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& 
       text += fmt::format("\n{} was not deleted: it is being restored or verified", id);
     return text;
   }
-  if (job.type == "verify-backup") return fmt::format("backup {}: {} read", job.backup, objects);
+  if (job.type == "verify-backup") {
+    const std::string log = job.cut_ms == 0 ? "the log" : "the log up to " + admin::MomentText(job.cut_ms);
+    if (job.backup.empty()) return fmt::format("{}: {} read", log, objects);
+    return fmt::format("backup {}{}: {} read", job.backup, job.cut_ms == 0 ? "" : " and " + log, objects);
+  }
   if (job.type == "restore" && admin::RestoredNothing(job)) {
     const bool may_expire = operation.bucket_type.empty() || redis::HasDatabases(operation.bucket_type);
     return fmt::format("backup {} has no objects{}{}", job.backup, NamesText(operation),
@@ -139,7 +147,8 @@ Status RunJob(const Settings& settings, const BackupArguments& arguments) {
   if (!job) return Fail(job.error());
   if (settings.json()) *settings.out << ToJson(*job) << '\n';
   if (job->state != "done") return Fail(Errc::kUnavailable, job->error);
-  if (job->type == "restore" && admin::RestoredNothing(*job) && !arguments.operation.bucket_type.empty()) {
+  if (job->type == "restore" && admin::RestoredNothing(*job) &&
+      (!arguments.operation.bucket_type.empty() || arguments.operation.reads_log())) {
     return Fail(Errc::kNotFound, OutcomeText(*job, arguments.operation));
   }
   if (!settings.json()) {
@@ -180,6 +189,7 @@ void PrintLogOfFolder(const Settings& settings, const admin::Backups& listed) {
 Status List(const Settings& settings, const std::string& url) {
   const auto backups = admin::Client(settings.admin, kListTimeout).GetBackups(url);
   if (!backups) return Fail(backups.error());
+  if (!backups->log_error.empty()) *settings.exit_code = kGapsExitCode;
   if (settings.json()) return PrintJson(settings, ToJson(*backups));
   if (backups->backups.empty() && backups->log.empty() && url.find("//", url.find("://") + 3) != std::string::npos) {
     *settings.err << "dynamoctl: there is no backup in " << url
@@ -208,8 +218,9 @@ Status List(const Settings& settings, const std::string& url) {
 Result<uint64_t> LatestTimeIn(const std::string& url, admin::Client& client) {
   const auto listed = client.GetBackups(url);
   if (!listed) return Fail(listed.error());
+  if (!listed->log_error.empty())
+    return Fail(Errc::kCorrupt, listed->log_error + "; name a time that backup list shows");
   if (!listed->log.empty()) return listed->log.back().latest_ms;
-  if (!listed->log_error.empty()) return Fail(Errc::kCorrupt, listed->log_error);
   return Fail(Errc::kNotFound, fmt::format("there is no log of tables in {}, or it has no base yet", url));
 }
 
@@ -380,7 +391,8 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen) 
   CLI::App* verify =
       AddJob(*backup, "verify", "Read a backup and compare all checksums; exit code 3 if it is incomplete",
              "verify-backup", verified);
-  RefuseEmpty(verify->add_option("BACKUP", verified->operation.backup, "Id of the backup; default: the latest"));
+  RefuseEmpty(verify->add_option("BACKUP", verified->operation.backup,
+                                 "Id of the backup; default: the latest, and the log of tables up to its latest time"));
   run(verify, verified);
 
   AddRestore(*backup, settings, chosen);

@@ -32,7 +32,7 @@ std::string DurationText(uint64_t ms) { return SecondsText(static_cast<int64_t>(
 Result<admin::BackupLog> AwaitBase(const Settings& settings, admin::Client& client, admin::BackupLog log) {
   std::string printed;
   int failed = 0;
-  while (!log.current || log.window.empty()) {
+  while (!log.current || log.window.empty() || !log.error.empty()) {
     if (log.url.empty()) return Fail(Errc::kNotFound, "the cluster has no log to wait for");
     if (log.error != printed && !log.error.empty()) PrintMessage(*settings.err, "waiting: " + log.error);
     printed = log.error;

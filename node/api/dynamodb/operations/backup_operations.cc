@@ -48,7 +48,8 @@ std::string ContinuousBackupsJson(const table::Definition& definition, const Log
 
 Status SetRecovery(Parameter given, const LogStatus& log, table::Definition* definition, json::value* settings) {
   if (given["PointInTimeRecoveryEnabled"].flag()) {
-    const auto days = static_cast<uint32_t>(given["RecoveryPeriodInDays"].number(kRecoveryDaysMax));
+    const auto days = static_cast<uint32_t>(
+        given["RecoveryPeriodInDays"].number(std::clamp<uint32_t>(log.days, 1, kRecoveryDaysMax)));
     return EnableRecovery(definition->schema.id, days, log, settings);
   }
   DisableRecovery(settings);
@@ -82,6 +83,8 @@ Async<Result<Pin>> LoadBackup(const Request* request, std::optional<Permission> 
       co_return Fail(std::move(allowed.error()));
   }
   Result<Pin> pin = co_await request->env->recovery->LoadPin(name->pin);
+  // A damaged backup can only be deleted.
+  if (pin && pin->table.name.empty()) pin->table.name = name->table;
   // The permission holds only for the table that the ARN names.
   if (pin ? pin->table.name != name->table
           : pin.error().code == Errc::kNotFound || pin.error().code == Errc::kUnsupported)

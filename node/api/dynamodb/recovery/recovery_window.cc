@@ -16,6 +16,8 @@ constexpr Duration kUsualLagMax = std::chrono::minutes(1);
 WallMicros SecondAtOrBefore(WallMicros time) { return time - time % kMicrosOfASecond; }
 WallMicros SecondAtOrAfter(WallMicros time) { return SecondAtOrBefore(time + kMicrosOfASecond - 1); }
 
+bool KeepsFailing(const LogStatus& log) { return !log.error.empty() && log.lag > kUsualLagMax; }
+
 // By the clock of the log, from which the clock of this node may differ.
 WallMicros PresentOf(const LogStatus& log) { return LatestTimeOf(log) + static_cast<WallMicros>(log.lag.count()); }
 
@@ -28,7 +30,8 @@ tl::unexpected<Error> NotYetAvailable(std::string_view why) {
 }  // namespace
 
 WallMicros LatestTimeOf(const LogStatus& log) {
-  return log.url.empty() || !log.is_current || log.window.empty() ? 0 : log.window.back().latest_us;
+  return log.url.empty() || !log.is_current || log.window.empty() || KeepsFailing(log) ? 0
+                                                                                       : log.window.back().latest_us;
 }
 
 bool AsksForRecovery(uint64_t table_id, Parameter settings) {
@@ -52,6 +55,7 @@ Status CheckLog(const LogStatus& log) {
   if (log.url.empty())
     return Invalid("Backups and point-in-time recovery need the log of tables: start it with dynamoctl backup log URL");
   if (LatestTimeOf(log) != 0) return {};
+  if (KeepsFailing(log)) return NotYetAvailable("the log of tables fails");
   return NotYetAvailable(log.window.empty() ? "the log of tables waits for its first base"
                                             : "the log of tables has a hole, and waits for its next base");
 }

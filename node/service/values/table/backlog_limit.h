@@ -1,23 +1,23 @@
 // Keeps the changes that wait for the log or a backup from filling the disk (rule R9 of docs/dev/recovery.md).
 //
-// The shards add up the backlogs of the partitions that they lead in one gauge. A node owns N times as many partitions
-// as it leads, so that sum tells how much waits on its disk.
+// The shards add up the backlogs of the partitions that their node owns in one gauge. While that sum is above the
+// node's limit, the partitions that the node leads drop their slow readers.
 #pragma once
 
 #include <map>
 
-#include "node/service/values/table/table_calls.h"
+#include "node/core/table/fence.h"
+#include "node/service/consistent/groups.h"
 
 namespace dynamo::table {
 
 // One for each shard.
 class BacklogLimit {
  public:
-  // `calls` outlives it.
-  explicit BacklogLimit(const TableCalls* calls);
+  // Both outlive it.
+  BacklogLimit(LocalShard* shard, const consistent::Groups* groups);
 
-  // This shard leads the partition.
-  void OnBacklog(PartitionId partition, uint64_t bytes);
+  void OnFence(PartitionId partition, const Fence& fence);
   // Call it once a second.
   void Review();
   // A reader with a larger backlog in a partition is dropped. While the node is above its limit, that is the mean.
@@ -26,10 +26,11 @@ class BacklogLimit {
  private:
   int64_t LimitOfNode() const;
 
-  const TableCalls* calls_;
-  Gauge &bytes_, &limit_;  // Of the node. A limit of 0 is unknown.
-  int64_t copies_ = 1;
-  std::map<PartitionId, int64_t> counted_;
+  LocalShard* shard_;
+  const consistent::Groups* groups_;
+  Gauge &bytes_, &limit_;                 // Of the node. A limit of 0 is unknown.
+  std::map<PartitionId, Fence> readers_;  // Only the cursors, of the partitions that keep each change.
+  int64_t counted_ = 0;                   // This shard's part of the gauge.
 };
 
 }  // namespace dynamo::table

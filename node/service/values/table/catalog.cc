@@ -19,6 +19,11 @@ Async<Status> Catalog::CheckType() {
   co_return Fail(NoSuchTable());
 }
 
+Status Catalog::CheckMembersSeal(std::string_view feature) const {
+  return CheckMembersSupport(*shard_->view(), kRelease030Version, feature,
+                             were_upgraded_ ? UnknownRelease::kIgnored : UnknownRelease::kOlder);
+}
+
 TablePtr Catalog::Cached(const std::string& name) const {
   const auto found = cache_.find(name);
   return found == cache_.end() ? nullptr : found->second;
@@ -58,10 +63,12 @@ Async<Status> Catalog::Refresh(TimePoint deadline) {
   const Result<Records> head = co_await calls_->ReadKeys(std::move(keys), deadline);
   if (!head) co_return Fail(head.error());
   if (on_log_) on_log_(head->records.back());
+  were_upgraded_ |= on_log_ && !head->records.back().value.empty();
   const consistent::Version changed = head->records.front().version;
   if (changed == refreshed_) co_return Status{};
   std::vector<CatalogHead::Change> changes =
       Decode<CatalogHead>(head->records.front().value).value_or(CatalogHead()).changes;
+  were_upgraded_ |= !changes.empty();
   changes.erase(changes.begin(), std::ranges::find(changes, refreshed_, &CatalogHead::Change::before));
   Status read = co_await (changes.empty() ? LoadAll(deadline)
                                           : LoadChanged(std::move(changes), head->next_version - 1, deadline));

@@ -69,8 +69,10 @@ Async<Status> Floors::DeleteBelow(KeyName floor) {
   if (!value) co_return Fail(value.error());
   if (!shard_->key_index.complete(key->partition)) co_return Fail(Errc::kUnavailable, "the key index is incomplete");
   const bool is_of_feed = KindOf(floor.bucket) == BucketKind::kFences;
-  const Result<Bytes> through =
-      is_of_feed ? DecodeFence(*value).map([](const Fence& fence) { return fence.Floor(); }) : value;
+  const Result<Bytes> through = !is_of_feed ? value : DecodeFence(*value).map([&](const Fence& fence) {
+    on_fence_(key->partition, fence);
+    return fence.Floor();
+  });
   if (!through) co_return Fail(through.error());
   Range range{is_of_feed ? calls_->layout().Bucket(BucketKind::kFeeds) : floor.bucket, floor.key + '\0',
               EndOfPrefix(floor.key)};

@@ -16,8 +16,9 @@ namespace dynamo::table {
 // One for each shard.
 class Floors {
  public:
-  // `calls` outlives it.
-  explicit Floors(TableCalls* calls) : calls_(calls), shard_(calls->shard()) {}
+  // `calls` outlives it. `on_fence` gets this node's copy of a fence soon after each change.
+  using OnFence = std::function<void(PartitionId, const Fence&)>;
+  Floors(TableCalls* calls, OnFence on_fence) : calls_(calls), shard_(calls->shard()), on_fence_(std::move(on_fence)) {}
 
   // Looks at all sequences, since the last start may have left work.
   void Start() { job_.Wake(kPause); }
@@ -42,6 +43,7 @@ class Floors {
 
   TableCalls* calls_;
   LocalShard* shard_;
+  OnFence on_fence_;
   bool searched_ = false;
   std::map<KeyName, Sequence> sequences_;  // Those with a floor.
   std::set<KeyName> due_;

@@ -35,8 +35,8 @@ struct Tables::Parts {
       : calls(shard, groups),
         catalog(&calls),
         sizes(shard, &catalog),
-        floors(&calls),
-        backlog(&calls),
+        backlog(shard, groups),
+        floors(&calls, std::bind_front(&BacklogLimit::OnFence, &backlog)),
         parked(shard->env.metrics->gauge(
             "dynamo_table_parked_targets",
             "Number of queues in which changes wait for a partition of a global index or a stream.",
@@ -53,8 +53,8 @@ struct Tables::Parts {
   TableCalls calls;
   Catalog catalog;
   TableSizes sizes;
-  Floors floors;
   BacklogLimit backlog;
+  Floors floors;
   size_t unpaid_sweep_bytes = 0, tail_bytes = 0;
 
   Gauge& parked;
@@ -175,8 +175,7 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
   surroundings.backlog_max = parts_->backlog.PartitionMax();
   consistent::Reply reply = RunProcedure(arguments, view, &surroundings);
-  if (surroundings.backlog)
-    parts_->backlog.OnBacklog(PartitionIn(names[0].bucket, names[0].key), *surroundings.backlog);
+
   parts_->unpaid_sweep_bytes += surroundings.swept_bytes;
   if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
   if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();

@@ -165,14 +165,14 @@ class AdminApiTest : public testing::Test {
                                   .recovery = &recovery_}};
 };
 
-TEST_F(AdminApiTest, TheLogKeepsItsDaysAndStopsOnlyForAnEmptyUrl) {
+TEST_F(AdminApiTest, TheLogGetsItsDaysAndStopsOnlyForAnEmptyUrl) {
   const auto days_after = [this](const char* body) {
     return admin::FromJson<admin::BackupLog>(Ask(verb::put, "/backup-log", body).body()).value().days;
   };
-  EXPECT_EQ(days_after(R"({"url":"file:///b"})"), 35u);
+  EXPECT_EQ(days_after(R"({"url":"file:///b"})"), 0u) << "the service chooses";
   EXPECT_EQ(days_after(R"({"url":"file:///b","days":90})"), 90u);
   EXPECT_EQ(Ask(verb::put, "/backup-log", R"({"url":"file:///other"})").result_int(), 409u);
-  EXPECT_EQ(days_after(R"({"url":"file:///other","takeOver":true})"), 90u);
+  EXPECT_EQ(days_after(R"({"url":"file:///other","takeOver":true,"days":7})"), 7u);
   for (const char* body : {"", "{}", R"({"URL":"file:///b"})", R"({"url":null})"})
     EXPECT_EQ(Ask(verb::put, "/backup-log", body).result_int(), 400u) << body;
   EXPECT_EQ(Ask(verb::delete_, "/backup-log").result_int(), 405u);
