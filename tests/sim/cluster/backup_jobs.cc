@@ -108,6 +108,7 @@ Async<> BackupJobs::Make(Rng rng) {
   DataWorkload::Moment data_begun = data_->Now();
   if (!promises_all_) data_begun.assign(data_begun.size(), 0);
   const std::vector<uint64_t> group_reads = consistent_->BeginBackup();
+  const TimePoint began = cluster_->world().now();
   auto made = co_await Begin(node, job);
   if (!made) co_return;
   const std::string id = made->operation_id;
@@ -119,7 +120,9 @@ Async<> BackupJobs::Make(Rng rng) {
     made = co_await Await(node, id, kCancelledMax);
     if (!made && made.error().code == Errc::kTimeout) report_({"P15", "", made.error().message + " when cancelled"});
   }
-  if (made && made->state == State::kDone && made->gaps.empty()) Check(job.backup, begun, data_begun, group_reads);
+  if (!made || made->state != State::kDone || !made->gaps.empty()) co_return;
+  made_.push_back({kFolder, job.backup, began, cluster_->world().now(), made->cut_us});
+  Check(job.backup, begun, data_begun, group_reads);
 }
 
 void BackupJobs::Check(const std::string& backup, uint64_t begun, const DataWorkload::Moment& data_begun,

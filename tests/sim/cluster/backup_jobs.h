@@ -12,6 +12,7 @@
 #include "tests/sim/cluster/consistent_workload.h"
 #include "tests/sim/cluster/data_workload.h"
 #include "tests/sim/cluster/plan.h"
+#include "tests/sim/cluster/table_cuts.h"
 #include "tests/sim/cluster/workload.h"
 #include "tests/sim/written_backup.h"
 
@@ -28,6 +29,8 @@ class BackupJobs {
   // No more backups begin. One that does not end soon is cancelled.
   void Stop() { stopping_ = true; }
   bool idle() const { return idle_; }
+  // Beside clients and faults.
+  const std::vector<MadeBackup>& made() const { return made_; }
 
   // ---- After all faults. Both return what is wrong.
 
@@ -60,6 +63,7 @@ class BackupJobs {
   std::function<void(oracle::Violation)> report_;
   bool promises_all_ = false;  // Owners have all acknowledged writes, also while nodes are down.
   int jobs_ = 0;
+  std::vector<MadeBackup> made_;
   bool stopping_ = false, idle_ = true;
 };
 

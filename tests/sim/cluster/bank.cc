@@ -22,18 +22,27 @@ table::Item AccountKey(const table::Table& accounts, uint64_t account) {
       {{"branch", table::Text(std::to_string(branch))}, {"id", table::Text(std::to_string(account))}});
 }
 
-table::WriteItem AddTo(const table::Table& accounts, uint64_t account, std::string_view attribute, int64_t amount) {
-  const std::string text = fmt::format("UPDATE accounts SET {0} = if_not_exists({0}, 0) + {1}", attribute, amount);
+table::WriteItem AddTo(const table::Table& accounts, uint64_t account, const std::vector<std::string>& attributes,
+                       int64_t amount) {
+  std::string text = "UPDATE accounts";
+  for (const std::string& name : attributes)
+    text += fmt::format(" SET {0} = if_not_exists({0}, 0) + {1}", name, amount);
   return {table::WriteItem::Kind::kUpdate,
           AccountKey(accounts, account),
           {},
           table::ParseStatement(text, {}).value().update};
 }
 
-int64_t BalanceOf(std::string_view item) {
-  const std::optional<table::Value> balance = table::AttributeOf(item, "balance");
-  return balance ? std::stoll(table::NumberText(balance->payload)) : 0;
+int64_t AmountIn(std::string_view item, std::string_view attribute) {
+  const std::optional<table::Value> amount = table::AttributeOf(item, attribute);
+  return amount ? std::stoll(table::NumberText(amount->payload)) : 0;
 }
+
+int64_t BalanceOf(std::string_view item) { return AmountIn(item, "balance"); }
+
+std::string BookOf(size_t transfer) { return fmt::format("t{}", transfer); }
+
+double SecondsAt(TimePoint time) { return std::chrono::duration<double>(time.time_since_epoch()).count(); }
 
 Async<Result<table::TablePtr>> OpenAccounts(table::TableHandler* tables) {
   if (table::TablePtr cached = tables->Cached("accounts")) co_return cached;
@@ -71,7 +80,7 @@ Async<Status> Bank::Use(int client, Rng rng, table::TableHandler* tables) {
   if (!accounts) co_return Fail(accounts.error());
   if (rng.Chance(0.5)) co_return co_await Move(client, rng, tables, *accounts);
   if (rng.Chance(0.7)) co_return co_await Audit(tables, *accounts);
-  co_return (co_await tables->Write(*accounts, AddTo(**accounts, rng.Below(kBankAccounts), "visits", 1),
+  co_return (co_await tables->Write(*accounts, AddTo(**accounts, rng.Below(kBankAccounts), {"visits"}, 1),
                                     tables->NewDeadline()))
       .map([](const auto&) {});
 }
@@ -88,15 +97,17 @@ Async<Status> Bank::Move(int client, Rng rng, table::TableHandler* tables, table
   }
   Transfer& transfer = transfers_[number];
   const auto amount = static_cast<int64_t>(number);
-  std::vector<table::TableWrite> writes{{accounts, AddTo(*accounts, transfer.from, "balance", -amount)},
-                                        {accounts, AddTo(*accounts, transfer.to, "balance", amount)}};
+  std::vector<std::string> attributes{"balance"};
+  if (keeps_books_) attributes.push_back(BookOf(number));
+  std::vector<table::TableWrite> writes{{accounts, AddTo(*accounts, transfer.from, attributes, -amount)},
+                                        {accounts, AddTo(*accounts, transfer.to, attributes, amount)}};
   ++transfer.unknown;
   const Result<table::Transacted> done =
       co_await tables->Transact(std::move(writes), std::to_string(amount), tables->NewDeadline());
   const bool known = done || done.error().code != Errc::kTimeout,
              applied = done && (done->outcome == kCommitted || done->outcome == kRepeated);
   transfer.unknown -= known;
-  transfer.acknowledged |= applied;
+  if (applied && !transfer.acknowledged) transfer.acknowledged = cluster_->client_clock().Now();
   ++(applied ? counts_->writes_ok : known ? counts_->writes_failed : counts_->writes_unknown);
   co_return Status{};
 }
@@ -131,9 +142,40 @@ Status Bank::CheckRecords(const std::vector<table::StreamRecord>& records,
         (paid == 0 ? !transfer.acknowledged : paid == 1 && (transfer.acknowledged || transfer.unknown > 0)))
       continue;
     return Fail(Errc::kConflict, fmt::format("transfer {} was paid {} and received {} times; acknowledged: {}", number,
-                                             paid, received, transfer.acknowledged));
+                                             paid, received, transfer.acknowledged.has_value()));
   }
   return {};
+}
+
+Status Bank::CheckCut(const std::set<table::Item>& accounts, TimePoint has_before, TimePoint lacks_after) const {
+  std::array<std::string_view, kBankAccounts> items;
+  int64_t sum = 0;
+  for (const table::Item& item : accounts) {
+    items.at(std::stoul(table::TextIn(item, "id"))) = item;
+    sum += BalanceOf(item);
+  }
+  for (const auto& [number, transfer] : transfers_) {
+    const int64_t paid = -AmountIn(items[transfer.from], BookOf(number)),
+                  received = AmountIn(items[transfer.to], BookOf(number));
+    if (paid == received &&
+        (paid == 0 ? transfer.acknowledged.value_or(TimePoint::max()) >= has_before : transfer.began <= lacks_after))
+      continue;
+    return Fail(
+        Errc::kConflict,
+        fmt::format(
+            "{} was paid and {} received for transfer {}, which began at {:.3f} s and was acknowledged at {:.3f} s",
+            paid, received, number, SecondsAt(transfer.began), SecondsAt(transfer.acknowledged.value_or(TimePoint()))));
+  }
+  return sum == 0 ? Status() : Fail(Errc::kConflict, fmt::format("the accounts have the sum {}", sum));
+}
+
+std::vector<TimePoint> Bank::DrawTimesOfTransfers(Rng& rng) const {
+  std::vector<TimePoint> times;
+  for (const auto& [number, transfer] : transfers_) {
+    if (transfer.acknowledged)
+      times.push_back(transfer.began + Duration(rng.Between(0, (*transfer.acknowledged - transfer.began).count())));
+  }
+  return times;
 }
 
 Async<Status> Bank::Inspect(table::TableHandler* tables, std::map<Bytes, std::multiset<table::Item>>* stored) {

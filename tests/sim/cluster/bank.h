@@ -15,9 +15,9 @@ Async<Result<std::vector<table::StreamRecord>>> ReadWholeStream(table::TableHand
 
 class Bank {
  public:
-  // The pointers outlive it.
-  Bank(SimCluster* cluster, std::vector<oracle::Violation>* violations, OperationCounts* counts)
-      : cluster_(cluster), violations_(violations), counts_(counts) {}
+  // The pointers outlive it. `keeps_books`: each account also has an attribute for each of its transfers.
+  Bank(SimCluster* cluster, bool keeps_books, std::vector<oracle::Violation>* violations, OperationCounts* counts)
+      : cluster_(cluster), keeps_books_(keeps_books), violations_(violations), counts_(counts) {}
 
   // These run on a node, and end with it.
   Async<Status> Use(int client, Rng rng, table::TableHandler* tables);
@@ -25,13 +25,19 @@ class Bank {
   // `stored`, which has the items of all buckets.
   Async<Status> Inspect(table::TableHandler* tables, std::map<Bytes, std::multiset<table::Item>>* stored);
 
+  // Needs the books. The accounts have whole transfers only: all that were acknowledged before the first time, and none
+  // that began after the second.
+  Status CheckCut(const std::set<table::Item>& accounts, TimePoint has_before, TimePoint lacks_after) const;
+  // For each acknowledged transfer, a time between its beginning and its acknowledgement.
+  std::vector<TimePoint> DrawTimesOfTransfers(Rng& rng) const;
+
  private:
   // Its amount is its number, from 1.
   struct Transfer {
     uint64_t from = 0, to = 0;
     TimePoint began;
-    int unknown = 0;  // Attempts without an outcome.
-    bool acknowledged = false;
+    int unknown = 0;                             // Attempts without an outcome.
+    std::optional<TimePoint> acknowledged = {};  // For the first time.
   };
 
   Async<Status> Move(int client, Rng rng, table::TableHandler* tables, table::TablePtr accounts);
@@ -40,6 +46,7 @@ class Bank {
                       const std::multiset<table::Item>& accounts) const;
 
   SimCluster* cluster_;
+  bool keeps_books_;
   std::vector<oracle::Violation>* violations_;
   OperationCounts* counts_;
   std::map<size_t, Transfer> transfers_;

@@ -50,7 +50,9 @@ bool PrintBugRow(const BugRow& row) {
   options.reduction.backups_always = says("backups");
   options.reduction.storm = says("storms");
   options.reduction.sites = says("with sites");
-  options.reduction.tables = says("with tables");
+  options.reduction.log_always = says("with the log");
+  options.reduction.no_log = !options.reduction.log_always;
+  options.reduction.tables = says("with tables") || options.reduction.log_always;
   for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
     if (!Shows(seed, options)) continue;
     const auto shrunk = Shrink(seed, options, options.reduction.storm || options.reduction.sites ? 0 : kShrinkRuns);

@@ -41,6 +41,7 @@ Async<Result<NamePage>> Handle(ListingHandler* handler, ListRequest request) {
   co_return co_await handler->List(std::move(request));
 }
 Async<Status> Handle(table::TableHandler* tables, SimCluster::TablesCall call) { return call(tables); }
+Async<Status> Handle(RecoveryHandler* recovery, SimCluster::RecoveryCall call) { return call(recovery); }
 struct TimedCall {
   consistent::Call call;
   Duration timeout;
@@ -311,6 +312,11 @@ Async<Result<Bytes>> SimCluster::RunInGroup(size_t node, consistent::Call call, 
 Async<Status> SimCluster::OnTables(size_t node, TablesCall call, Duration limit) {
   const auto tables_of = [](SimNode& target, ShardIndex shard) { return &target.service().tables(shard); };
   return Call<void>(node, tables_of, std::move(call), limit);
+}
+
+Async<Status> SimCluster::OnRecovery(size_t node, RecoveryCall call, Duration limit) {
+  const auto recovery_of = [](SimNode& target, ShardIndex shard) { return &target.service().recovery(shard); };
+  return Call<void>(node, recovery_of, std::move(call), limit);
 }
 
 Async<Result<uint64_t>> SimCluster::Change(size_t node, TopologyChange change, Duration limit) {

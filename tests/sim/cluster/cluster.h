@@ -17,6 +17,10 @@
 #include "tests/sim/cluster/node.h"
 #include "tests/sim/planted_bug.h"
 
+namespace dynamo {
+class RecoveryHandler;
+}
+
 namespace dynamo::consistent {
 struct Call;
 }
@@ -111,6 +115,8 @@ class SimCluster {
   Async<Result<NamePage>> List(size_t node, ListRequest request, Duration limit);
   using TablesCall = std::function<Async<Status>(table::TableHandler*)>;
   Async<Status> OnTables(size_t node, TablesCall call, Duration limit);
+  using RecoveryCall = std::function<Async<Status>(RecoveryHandler*)>;
+  Async<Status> OnRecovery(size_t node, RecoveryCall call, Duration limit);
   // To the shard of the call's partition.
   Async<Result<Bytes>> RunInGroup(size_t node, consistent::Call call, Duration timeout, Duration limit);
 

@@ -268,6 +268,25 @@ void DrawConsistent(Rng rng, bool always, Plan* plan) {
   plan->chaos.enabled[static_cast<int>(FaultKind::kRollback)] = false;
 }
 
+void DrawLog(Rng rng, bool always, Plan* plan) {
+  if ((!rng.Chance(0.5) && !always) || !plan->consistent.tables) return;
+  // The run's length sets the scale, so that a storm has as many rounds and pins as a longer run.
+  const Duration length = plan->chaos.duration;
+  plan->log = {.kept = true, .days = Draw(rng, 1, 2), .between_max = length / 6};
+  ServiceConfig& service = plan->cluster.service;
+  service.log_round_interval = length / rng.Between(12, 30);
+  if (rng.Chance(0.4)) service.log_day = length / 2;
+  if (rng.Chance(0.25)) service.log_backlog_bytes = static_cast<uint64_t>(rng.Between(100'000, 3'000'000));
+  // The feeds have a second copy of the largest items, which moves with its partition.
+  service.transfer_bytes_per_second *= 4;
+  // Few other plans have right clocks, without which the time of a cut promises nothing.
+  if (!rng.Chance(0.4)) return;
+  plan->cluster.drift_ppm_max = std::min<int64_t>(plan->cluster.drift_ppm_max, 200);
+  using enum FaultKind;
+  for (const FaultKind kind : {kSkew, kJump, kBackwards, kDrift, kWrongYear})
+    plan->chaos.enabled[static_cast<int>(kind)] = false;
+}
+
 std::string Describe(const Plan& plan) {
   std::string faults;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
@@ -275,18 +294,20 @@ std::string Describe(const Plan& plan) {
     faults += faults.empty() ? "" : ",";
     faults += Name(static_cast<FaultKind>(kind));
   }
-  return fmt::format("{} nodes ({} spare) x {} shards, N{} R{} W{} {}, Q{}, {} clients on {} keys, {}{}{}{}{}{}{}{}{}",
-                     plan.cluster.nodes, plan.cluster.spares, plan.cluster.shards, plan.cluster.n_val, plan.workload.r,
-                     plan.workload.w, plan.workload.sloppy.value_or(true) ? "sloppy" : "strict",
-                     plan.cluster.partitions, plan.workload.clients, plan.workload.keys, faults,
-                     plan.cluster.service.anti_entropy_interval > Duration(0) ? ", with anti-entropy" : "",
-                     plan.cluster.service.reap_interval > Duration(0) ? ", reaping" : "",
-                     plan.workload.durability != BucketType::Durability::kSync ? ", not always synced" : "",
-                     plan.data.clients == 0          ? ""
-                     : plan.data.beat == Duration(0) ? ", counters and sets"
-                                                     : ", crowded counters and sets",
-                     plan.redis.clients > 0 ? ", Redis commands" : "", plan.listings.clients > 0 ? ", listings" : "",
-                     plan.backups.made ? ", backups" : "", plan.consistent.clients > 0 ? ", a consistent type" : "");
+  return fmt::format(
+      "{} nodes ({} spare) x {} shards, N{} R{} W{} {}, Q{}, {} clients on {} keys, {}{}{}{}{}{}{}{}{}{}",
+      plan.cluster.nodes, plan.cluster.spares, plan.cluster.shards, plan.cluster.n_val, plan.workload.r,
+      plan.workload.w, plan.workload.sloppy.value_or(true) ? "sloppy" : "strict", plan.cluster.partitions,
+      plan.workload.clients, plan.workload.keys, faults,
+      plan.cluster.service.anti_entropy_interval > Duration(0) ? ", with anti-entropy" : "",
+      plan.cluster.service.reap_interval > Duration(0) ? ", reaping" : "",
+      plan.workload.durability != BucketType::Durability::kSync ? ", not always synced" : "",
+      plan.data.clients == 0          ? ""
+      : plan.data.beat == Duration(0) ? ", counters and sets"
+                                      : ", crowded counters and sets",
+      plan.redis.clients > 0 ? ", Redis commands" : "", plan.listings.clients > 0 ? ", listings" : "",
+      plan.backups.made ? ", backups" : "", plan.consistent.clients > 0 ? ", a consistent type" : "",
+      plan.log.kept ? ", a log of tables" : "");
 }
 
 }  // namespace dynamo::sim

@@ -71,6 +71,14 @@ struct ConsistentPlan {
   // Shares of the operations.
   double reads = 0.4, disturbances = 0;
   bool tables = false;  // There are also clients of a table, whose type has the same N.
+  bool cuts = false;    // The tables have a log or backups.
+};
+
+// The log of tables.
+struct LogPlan {
+  bool kept = false;
+  uint32_t days = 1;
+  Duration between_max{20'000'000};  // Between two pins, and between two changes of the destination's health.
 };
 
 // Backups.
@@ -113,6 +121,7 @@ struct Plan {
   ListingPlan listings;
   ConsistentPlan consistent;
   BackupPlan backups;
+  LogPlan log;
   ChaosPlan chaos;
   size_t spares = 0;  // Nodes that belong to no cluster yet, if the ring changes.
 
@@ -143,6 +152,8 @@ void DrawBackups(Rng rng, bool always, Plan* plan);
 // Draws a consistent bucket type, for a third of the seeds. `always`: for every seed; plans that have one stay the
 // same.
 void DrawConsistent(Rng rng, bool always, Plan* plan);
+// Draws the log, for half of the plans with tables. `always`: for each of them; plans that have it stay the same.
+void DrawLog(Rng rng, bool always, Plan* plan);
 
 // One line, for people.
 std::string Describe(const Plan& plan);

@@ -32,6 +32,8 @@ constexpr std::pair<std::string_view, bool Reduction::*> kFlagWords[] = {
     {"consistent=storm", &Reduction::storm},
     {"sites=several", &Reduction::sites},
     {"tables=always", &Reduction::tables},
+    {"log=always", &Reduction::log_always},
+    {"log=none", &Reduction::no_log},
 };
 
 std::vector<std::string> Split(std::string_view list) {

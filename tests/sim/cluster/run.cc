@@ -75,6 +75,8 @@ class Run {
                      &plan_);
       plan_.consistent.tables = options.reduction.tables;
     }
+    if (!options.reduction.no_log) DrawLog(world_.MakeRng("log"), options.reduction.log_always, &plan_);
+    plan_.consistent.cuts = plan_.consistent.tables && (plan_.log.kept || plan_.backups.made);
     options_.reduction.ApplyTo(&plan_);
     plan_.AddSpares();
     result_.seed = seed;
@@ -112,6 +114,7 @@ class Run {
     Invariants invariants(&cluster, &workload, plan_.workload, [this](oracle::Violation found) { Report(found); });
     BackupJobs backups(&cluster, plan_, &workload, &data, &consistent, say_,
                        [this](oracle::Violation found) { Report(found); });
+    TableCuts cuts(&cluster, plan_, &tables.bank(), say_);
     Clients clients(&cluster, plan_.workload.only_operations);
     const TimePoint start = world_.now();
     workload.Start(&clients);
@@ -121,6 +124,7 @@ class Run {
     consistent.Start(&clients);
     tables.Start(&clients);
     backups.Start();
+    cuts.Start();
     chaos.Start();
     if (plan_.chaos.ChangesRing()) LookAtRing(&invariants);
     auto worked_enough = [&] { return workload.counts().total() >= plan_.workload.operations_min; };
@@ -131,9 +135,11 @@ class Run {
       chaos.Heal();
       clients.Stop();
       backups.Stop();
+      cuts.Stop();
       Settle(cluster, clients, chaos, backups, &invariants);
     }
     if (!broken()) JudgeConsistent(cluster, consistent);
+    if (!broken()) JudgeCuts(cuts, backups);
     if (!broken() && plan_.consistent.tables) JudgeConsistent(cluster, tables);
     if (!broken()) Judge(cluster, workload, data, commands, listings, backups, invariants);
     result_.operations = workload.counts();
@@ -142,6 +148,7 @@ class Run {
     result_.operations.Add(listings.counts());
     result_.operations.Add(consistent.counts());
     result_.operations.Add(tables.counts());
+    result_.cuts = cuts.counts();
     result_.faults = chaos.counts();
     result_.begun = clients.begun();
     result_.struck = chaos.struck();
@@ -307,6 +314,13 @@ class Run {
     if (plan_.consistent.clients == 0) return;
     for (oracle::Violation& violation : world_.Await(cluster.clients(), consistent.Check()))
       Report(std::move(violation));
+  }
+
+  void JudgeCuts(TableCuts& cuts, const BackupJobs& backups) {
+    const TimePoint began = world_.now();
+    for (oracle::Violation& violation : cuts.Check(backups.made())) Report(std::move(violation));
+    // The later checks count their time from the end of the writes, and the log has gone on writing.
+    healed_ += world_.now() - began;
   }
 
   void JudgeData(SimCluster& cluster, DataWorkload& data) {

@@ -13,6 +13,7 @@
 #include "tests/sim/cluster/clients.h"
 #include "tests/sim/cluster/plan.h"
 #include "tests/sim/cluster/reduction.h"
+#include "tests/sim/cluster/table_cuts.h"
 #include "tests/sim/network.h"
 #include "tests/sim/planted_bug.h"
 #include "tests/sim/port_bug.h"
@@ -45,6 +46,7 @@ struct RunResult {
   Duration simulated{0};
   Duration chaos{0};  // How long clients and faults were active.
   OperationCounts operations;
+  CutCounts cuts;
   FaultCounts faults;
   NetworkCounts network;
   // Keys whose owners still differed after all hints were delivered, and which the final reads repaired.

@@ -62,6 +62,7 @@ class Storm {
         rng_(world_->MakeRng("storm")),
         workload_(cluster, plan.consistent, say),
         tables_(cluster, plan.consistent),
+        cuts_(cluster, plan, &tables_.bank(), say),
         clients_(cluster, std::nullopt),
         administrators_(cluster, say, nullptr) {}
 
@@ -72,11 +73,13 @@ class Storm {
     if (!created) return {{"P15", "", created.error().message}};
     workload_.Start(&clients_);
     tables_.Start(&clients_);
+    cuts_.Start();
     cluster_->network().config() = plan_.noise;
     for (const TimePoint end = world_->now() + plan_.duration; world_->now() < end; Strike())
       world_->RunFor(Duration(rng_.Between(0, plan_.between_max.count())));
     if (const std::string why = Calm(); !why.empty()) return {{"P15", "", "after the storm: " + why}};
-    const std::vector<oracle::Violation> violations = world_->Await(cluster_->clients(), workload_.Check());
+    std::vector<oracle::Violation> violations = world_->Await(cluster_->clients(), workload_.Check());
+    if (violations.empty()) violations = cuts_.Check({});
     return violations.empty() ? world_->Await(cluster_->clients(), tables_.Check()) : violations;
   }
 
@@ -85,6 +88,7 @@ class Storm {
     all.Add(tables_.counts());
     return all;
   }
+  const CutCounts& cuts() const { return cuts_.counts(); }
 
  private:
   void Strike() {
@@ -147,6 +151,7 @@ class Storm {
   // Returns why the cluster does not come to rest.
   std::string Calm() {
     clients_.Stop();
+    cuts_.Stop();
     cluster_->network().HealAll();
     cluster_->network().config() = {};
     administrators_.Finish(rng_.Fork());
@@ -167,6 +172,7 @@ class Storm {
   Rng rng_;
   ConsistentWorkload workload_;
   TableWorkload tables_;
+  TableCuts cuts_;
   Clients clients_;
   Administrators administrators_;
 };
@@ -180,12 +186,15 @@ RunResult RunStorm(uint64_t seed, const RunOptions& options) {
   result.plan = DrawStorm(world.MakeRng("plan"));
   result.plan.consistent.tables = options.reduction.tables;
   if (options.reduction.tables) result.plan.consistent.clients = 1;
+  if (!options.reduction.no_log) DrawLog(world.MakeRng("log"), options.reduction.log_always, &result.plan);
+  result.plan.consistent.cuts = result.plan.log.kept;
   SimClusterConfig config = result.plan.cluster;
   const auto say = Instrument(options, &world, &config);
   SimCluster cluster(&world, std::move(config));
   Storm storm(&cluster, result.plan, say);
   result.violations = storm.Run();
   result.operations = storm.counts();
+  result.cuts = storm.cuts();
   CountEvents(cluster, &result);
   return result;
 }

@@ -23,7 +23,7 @@ class TableWorkload {
  public:
   // Does nothing unless the plan has tables.
   TableWorkload(SimCluster* cluster, const ConsistentPlan& plan)
-      : cluster_(cluster), plan_(plan), bank_(cluster, &violations_, &counts_) {}
+      : cluster_(cluster), plan_(plan), bank_(cluster, plan.cuts, &violations_, &counts_) {}
 
   Status Create();
   // It outlives the clients and the nodes' calls.
@@ -31,6 +31,7 @@ class TableWorkload {
   // Call it after all faults.
   Async<std::vector<oracle::Violation>> Check();
   const OperationCounts& counts() const { return counts_; }
+  const Bank& bank() const { return bank_; }
 
  private:
   // Times are those of `events_`.

@@ -39,6 +39,16 @@ std::string Operations(const OperationCounts& counts) {
                      counts.reads, counts.reads_failed, counts.writes_ok, counts.writes_failed, counts.writes_unknown);
 }
 
+// Empty without a log and without backups of tables.
+std::string Cuts(const CutCounts& cuts, std::string_view end) {
+  if (cuts.logs + cuts.total() == 0) return "";
+  return fmt::format(
+      "{} cuts of tables judged: {} times ({} with right clocks) and {} pins of {} logs with {} holes and {} stalled "
+      "bases, {} backups{}",
+      cuts.total(), cuts.times, cuts.times_with_right_clocks, cuts.pins, cuts.logs, cuts.holes, cuts.restarts,
+      cuts.backups, end);
+}
+
 std::string Faults(const FaultCounts& faults) {
   std::string text;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
@@ -64,6 +74,7 @@ void Totals::Add(const RunResult& result) {
   ring_seeds += result.plan.chaos.ChangesRing() ? 1 : 0;
   ring_max_us = std::max<int64_t>(ring_max_us, result.ring_rested.count());
   operations.Add(result.operations);
+  cuts.Add(result.cuts);
   Sum(faults, result.faults);
   Sum(network, result.network);
 }
@@ -83,6 +94,7 @@ void Totals::Add(const Totals& other) {
   ring_seeds += other.ring_seeds;
   ring_max_us = std::max(ring_max_us, other.ring_max_us);
   operations.Add(other.operations);
+  cuts.Add(other.cuts);
   Sum(faults, other.faults);
   Sum(network, other.network);
 }
@@ -91,17 +103,17 @@ std::string Totals::Report(double wall_seconds) const {
   const double hours = Hours(counted_us);
   return fmt::format(
       "{} seeds, {} of them count, {} with violations, {} jobs died, {} run twice and compared\n"
-      "{}\n"
+      "{}\n{}"
       "faults: {}\n"
       "messages: {}; dropped {}, duplicated {}, reordered {}, slowed {}, corrupted {}, resets {}, cut {}, refused {}\n"
       "owners equal at most {:.0f} s after heal; {} of {} keys by the final reads, the rest by hints and earlier "
       "reads\n"
       "the ring changes in {} seeds; no change pending, no unowned object, one topology at most {:.0f} s after heal\n"
       "{:.1f} simulated cluster-hours that count in {:.1f} s: {:.0f} an hour; {:.2f} M events/s\n",
-      seeds, counted, violated, died, repeated, Operations(operations), Faults(faults), network.messages,
-      network.dropped, network.duplicated, network.reordered, network.slowed, network.corrupted, network.resets,
-      network.cut, network.refused, static_cast<double>(converged_max_us) / 1e6, keys_repaired_by_reads, keys,
-      ring_seeds, static_cast<double>(ring_max_us) / 1e6, hours, wall_seconds, hours * 3600 / wall_seconds,
+      seeds, counted, violated, died, repeated, Operations(operations), Cuts(cuts, "\n"), Faults(faults),
+      network.messages, network.dropped, network.duplicated, network.reordered, network.slowed, network.corrupted,
+      network.resets, network.cut, network.refused, static_cast<double>(converged_max_us) / 1e6, keys_repaired_by_reads,
+      keys, ring_seeds, static_cast<double>(ring_max_us) / 1e6, hours, wall_seconds, hours * 3600 / wall_seconds,
       static_cast<double>(events) / 1e6 / wall_seconds);
 }
 
@@ -116,6 +128,8 @@ std::vector<std::string> Totals::Shortcomings() const {
   }
   // In a short run rare kinds may be missing.
   if (seeds < kSeedsForAllKinds) return found;
+  if (cuts.logs > 0 && (cuts.pins == 0 || cuts.times_with_right_clocks == 0))
+    found.emplace_back("no pin, or no time with right clocks, was judged");
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const auto named = static_cast<FaultKind>(kind);
     if (faults[named] == 0) found.push_back(fmt::format("the fault {} never fired", Name(named)));
@@ -147,6 +161,7 @@ std::string ToJson(const Totals& totals, const std::string& command, uint64_t fi
                                       {"writes_ok", operations.writes_ok},
                                       {"writes_failed", operations.writes_failed},
                                       {"writes_unknown", operations.writes_unknown}}},
+                                    {"cuts_judged", totals.cuts.total()},
                                     {"faults", faults},
                                     {"messages", totals.network.messages},
                                     {"keys", totals.keys},
@@ -163,8 +178,8 @@ std::string ToJson(const Totals& totals, const std::string& command, uint64_t fi
 
 std::string SummaryOf(const RunResult& result) {
   const std::string why_not = WhyNotCounted(result);
-  return fmt::format("{}; {}; {}; {}{:.0f} s, {} events, hash {:016x}", Describe(result.plan),
-                     Operations(result.operations), Faults(result.faults),
+  return fmt::format("{}; {}; {}{}; {}{:.0f} s, {} events, hash {:016x}", Describe(result.plan),
+                     Operations(result.operations), Cuts(result.cuts, "; "), Faults(result.faults),
                      why_not.empty() ? "" : "does not count: " + why_not + "; ",
                      static_cast<double>(result.simulated.count()) / 1e6, result.events, result.trace_hash);
 }

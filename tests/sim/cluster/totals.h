@@ -23,6 +23,7 @@ struct Totals {
   uint64_t ring_seeds = 0;       // Seeds in which the ring changes.
   int64_t ring_max_us = 0;       // Longest time from Heal until the ring was at rest.
   OperationCounts operations;
+  CutCounts cuts;
   FaultCounts faults;
   NetworkCounts network;
 

@@ -70,30 +70,31 @@ TEST(TableLimits, IndexesFollowAfterTheSecondTotalLossOfTheirSources) {
   }
 }
 
-TEST(TableLimits, ATableThatIsDeletedDuringABackupIsNotRestoredAsWhole) {
-  TablesHoldOnlyWithout(
-      "deleted-table-counts-as-whole",
-      [](OrdersCluster& cluster) {
-        for (int i = 0; i < 50; ++i)
-          cluster.Write(table::ItemWith({{"pk", table::Text(std::to_string(i))}, {"sk", table::Text("k")}}));
-        cluster.backups().SetLatency(2s, 2s);
-        const std::string backup = StartJob(cluster, cluster.at, JobOf(BackupJob::Kind::kCreate));
-        const auto has_catalog = [](const auto& file) { return file.second.find("orders") != Bytes::npos; };
-        EXPECT_TRUE(
-            cluster.RunUntil([&] { return std::ranges::any_of(cluster.backups().files(kBackups), has_catalog); }));
-        cluster.DeleteTable();
-        EXPECT_EQ(AwaitJob(cluster, cluster.at, backup).state, BackupProgress::State::kDone);
-        BackupJob restore = JobOf(BackupJob::Kind::kRestore);
-        restore.type = kTablesType;
-        restore.bucket = "orders";
-        restore.as = "copy";
-        const BackupProgress refused = RunJob(cluster, cluster.at, restore);
-        restore.as = "accepted";
-        restore.replace = true;
-        EXPECT_EQ(RunJob(cluster, cluster.at, restore).error, "");
-        return refused.error.find("was being deleted") != std::string::npos;
-      },
-      /*n_val=*/1);
+// Until all members are upgraded, a backup is not one cut.
+TEST(TableLimits, ATableThatIsDeletedDuringABackupWithoutACutIsNotRestoredAsWhole) {
+  for (const std::string_view bug : {kNoBug, std::string_view("deleted-table-counts-as-whole")}) {
+    SimClusterConfig config = ConsistentCluster::Config(3);
+    config.planted = bug;
+    config.protocol_version = kRelease020Version;
+    OrdersCluster cluster(config, /*n_val=*/1);
+    for (int i = 0; i < 50; ++i)
+      cluster.Write(table::ItemWith({{"pk", table::Text(std::to_string(i))}, {"sk", table::Text("k")}}));
+    cluster.backups().SetLatency(2s, 2s);
+    const std::string backup = StartJob(cluster, cluster.at, JobOf(BackupJob::Kind::kCreate));
+    const auto has_catalog = [](const auto& file) { return file.second.find("orders") != Bytes::npos; };
+    EXPECT_TRUE(cluster.RunUntil([&] { return std::ranges::any_of(cluster.backups().files(kBackups), has_catalog); }));
+    cluster.DeleteTable();
+    EXPECT_EQ(AwaitJob(cluster, cluster.at, backup).state, BackupProgress::State::kDone);
+    BackupJob restore = JobOf(BackupJob::Kind::kRestore);
+    restore.type = kTablesType;
+    restore.bucket = "orders";
+    restore.as = "copy";
+    const BackupProgress refused = RunJob(cluster, cluster.at, restore);
+    restore.as = "accepted";
+    restore.replace = true;
+    EXPECT_EQ(RunJob(cluster, cluster.at, restore).error, "");
+    EXPECT_EQ(refused.error.find("was being deleted") != std::string::npos, bug == kNoBug) << refused.error;
+  }
 }
 
 TEST(TableLimits, ABackupOfThreeNodesIsRestoredIntoOne) {

@@ -18,7 +18,8 @@ class StoppedTransaction {
     Send(table::Begin{{kAttempt, hash}});
     table::WriteItem part = write_;
     part.part_of = table::PartOf{{HashOf(token_), kAttempt}};
-    Must(cluster->On(cluster->tables().Write(cluster->orders, part, cluster->tables().NewDeadline())));
+    stamp_ =
+        Must(cluster->On(cluster->tables().Write(cluster->orders, part, cluster->tables().NewDeadline()))).prepared;
   }
 
   const Bytes& token() const { return token_; }
@@ -30,7 +31,7 @@ class StoppedTransaction {
   }
 
   table::Decision Decide(table::Decision wanted, uint64_t attempt = kAttempt) {
-    return Must(table::Decode<table::Decision>(Send(table::Decide{attempt, wanted})));
+    return table::DecisionOf(Must(table::Decode<table::Decided>(Send(table::Decide{attempt, wanted, stamp_}))));
   }
   table::Transacted::Outcome Repeat() {
     return Must(cluster_->On(cluster_->tables().Transact({{cluster_->orders, write_}}, token_,
@@ -50,6 +51,7 @@ class StoppedTransaction {
   OrdersCluster* cluster_;
   table::WriteItem write_;
   Bytes token_ = "t";
+  std::optional<table::Stamp> stamp_;
 };
 
 }  // namespace dynamo::sim

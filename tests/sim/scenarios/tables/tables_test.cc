@@ -257,6 +257,7 @@ TEST(Tables, ScanAsksTheLeadersOfOneNodeTogether) {
   cluster.Write(cluster.Order(0));
   cluster.Scan();
   cluster.RunFor(1min);
+  cluster.Scan();  // For a moment afterwards, no leader has to ask its followers.
   const uint64_t before = cluster.network().counts().messages;
   EXPECT_THAT(cluster.Scan(), ::testing::SizeIs(1));
   EXPECT_LT(cluster.network().counts().messages - before, 256u);
