@@ -1,5 +1,5 @@
-// The files of the log of tables, and all decisions that follow from them: the window, the base and the changes of a
-// cut, and what retention keeps. docs/dev/recovery.md has the rules. URL/log is a backup folder, which has the bases
+// The files of the log of tables, and all decisions that follow from them: the base and the changes of a cut, and
+// what retention keeps. docs/dev/recovery.md has the rules. URL/log is a backup folder, which has the bases
 // and
 //
 //   changes/F/ROUND-X-1    BackupRecords with changes, one block after another; X is random
@@ -15,7 +15,7 @@
 
 #include "common/base/result.h"
 #include "common/base/time.h"
-#include "node/protocol/backup.pb.h"
+#include "node/protocol/log_spans.h"
 
 namespace dynamo {
 
@@ -39,26 +39,24 @@ std::string FormatLogTime(WallMicros time);
 
 // ---- The state
 
-// `closed`: the lowest closed stamp of all partitions after the round.
-void AddRound(const peer::LogRound& round, uint64_t closed, peer::LogState* state);
+// `closed`: the lowest closed stamp of all partitions after the round. `pause_max`: as in log_spans.h.
+void AddRound(const peer::LogRound& round, uint64_t closed, Duration pause_max, peer::LogState* state);
 // The reader's rounds end. The next reader continues no present base.
 void EndReader(peer::LogState* state);
 
 // Whether the present reader continues the last base.
 bool IsCurrent(const peer::LogState& state);
-// The times that can be restored, with both ends, the oldest first.
-std::vector<std::pair<WallMicros, WallMicros>> WindowOf(const peer::LogState& state);
-// nullptr: the window lacks the time, or no base reaches the pin's cut.
-const peer::LogBase* BaseFor(const peer::LogState& state, WallMicros time);
+// nullptr: no base reaches the pin's cut.
 const peer::LogBase* BaseFor(const peer::LogState& state, const peer::LogPin& pin);
 
 bool NeedsBase(const peer::LogState& state, WallMicros now, Duration day);
 // A base uses the packs of the one before, and so inherits their damage. The first of each week or start does not.
 bool NeedsFullBase(const peer::LogState& state, WallMicros now, Duration day);
 
-// Rule R14. Removes the bases that have nothing since `window_begins`, except for the last one and those that are
-// `needed` by id. Returns whether the state has changed.
-bool Retain(WallMicros window_begins, const std::set<std::string>& needed, peer::LogState* state);
+// Rule R14. The number of bases before the first one that serves a time from `window_begins` to `now`.
+int ExpiredBases(const peer::LogState& state, WallMicros window_begins, WallMicros now);
+// Removes so many bases, except for those that are `needed` by id. Returns whether the state has changed.
+bool Retain(int expired, const std::set<std::string>& needed, peer::LogState* state);
 // Whether a base or a later one may need the rounds in the folder.
 bool IsFolderNeeded(const peer::LogState& state, uint64_t folder);
 
@@ -67,9 +65,8 @@ bool IsFolderNeeded(const peer::LogState& state, uint64_t folder);
 // Extends the cut of a base by the rounds that follow it (rules R10 and R11).
 class CutExtension {
  public:
-  // `cut`: from the manifest of `base`. Either the stamp is given, or it is 0 and follows from the time. If two rounds
-  // are more than `leap_min` apart, the clocks may have jumped.
-  CutExtension(const peer::LogBase& base, peer::TableCut cut, uint64_t stamp, WallMicros time_us, Duration leap_min);
+  // `cut`: from the manifest of `base`. `time_us` is only passed on.
+  CutExtension(const peer::LogBase& base, peer::TableCut cut, uint64_t stamp, WallMicros time_us);
 
   // The rounds come in the order of their numbers.
   void Add(const peer::LogRound& round);
@@ -79,12 +76,7 @@ class CutExtension {
   Result<peer::TableCut> Finish() &&;
 
  private:
-  void ChooseStamp(const peer::LogRound& round);
-  bool is_closed() const;
-
   uint64_t reader_, base_stamp_;
-  bool goes_by_time_;
-  WallMicros leap_min_us_, leap_us_ = 0, last_time_us_ = 0;
   peer::TableCut cut_;  // Its versions are those up to which there is no gap.
   std::vector<uint64_t> closed_;
 };

@@ -15,7 +15,7 @@ list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc"
 file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")
 list(APPEND service_sources ${consistent_sources} "${PROJECT_SOURCE_DIR}/node/core/table/procedures.cc"
   "${PROJECT_SOURCE_DIR}/node/core/table/fence.cc" "${PROJECT_SOURCE_DIR}/node/core/table/seals.cc"
-  "${PROJECT_SOURCE_DIR}/node/protocol/log_files.cc"
+  "${PROJECT_SOURCE_DIR}/node/protocol/log_files.cc" "${PROJECT_SOURCE_DIR}/node/protocol/log_spans.cc"
   "${PROJECT_SOURCE_DIR}/node/core/topology/site_change.cc")
 foreach(part IN ITEMS redis_batch commands/redis_copy_commands redis_requests redis_session)
   list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/api/redis/${part}.cc")

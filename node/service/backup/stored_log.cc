@@ -78,6 +78,12 @@ Async<Result<StoredLog>> OpenLog(const ShardContext* shard, std::string url) {
   co_return StoredLog{*storage, shard->has_topology() && folder->cluster() == ToBytes(shard->topology().cluster.value)};
 }
 
+Async<Result<std::vector<std::string>>> ListRoundsFrom(BackupStoragePtr storage, uint64_t first) {
+  auto names = co_await ListLastRounds(std::move(storage));
+  if (names) std::erase_if(*names, [first](const std::string& name) { return RoundInName(name) < first; });
+  co_return names;
+}
+
 Async<Result<peer::LogState>> ReadLastState(BackupStoragePtr storage, std::string* damage) {
   const auto names = co_await ListLastRounds(storage);
   if (!names) co_return Fail(names.error());
@@ -158,18 +164,24 @@ Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job) {
     const Result<peer::LogState> state = co_await ReadLastState(log->storage, &damage);
     if (!state) co_return Fail(state.error());
     if (!damage.empty() && job.at_us == BackupJob::kLatest) co_return Fail(Errc::kCorrupt, damage);
-    const LogWindow window = IntervalsOf(*state);
-    const WallMicros latest = window.empty() ? 0 : window.back().latest_us;
+    const std::vector<ServedTimes> served = ServedTimesOf(*state);
+    const WallMicros latest = served.empty() ? 0 : served.back().latest_us;
     const WallMicros time = !job.pin.empty() ? pin->time_us() : job.at_us == BackupJob::kLatest ? latest : job.at_us;
-    if (const peer::LogBase* const base = job.pin.empty() ? BaseFor(*state, time) : BaseFor(*state, *pin))
-      co_return PlaceInLog{log->storage, *base, time, pin->cut()};
     const bool may_come =
         log->is_own && IsCurrent(*state) && time > latest &&
         time <= TimeOfCuts(*shard) + static_cast<WallMicros>(shard->config->log_round_interval.count());
+    if (!job.pin.empty()) {
+      if (const peer::LogBase* const base = BaseFor(*state, *pin))
+        co_return PlaceInLog{log->storage, *base, time, pin->cut()};
+    } else if (!may_come && !served.empty()) {
+      // The latest time keeps its meaning when a restore is repeated with it.
+      if (const std::optional<ServedTimes> found = time == latest ? served.back() : FindTime(*state, time))
+        co_return PlaceInLog{log->storage, *found->base, time, found->StampAt(time)};
+    }
     if (!may_come || shard->Now() >= until) {
       co_return Fail(Errc::kNotFound,
                      fmt::format("{} cannot be restored: {}", time == 0 ? "the latest time" : FormatLogTime(time),
-                                 DescribeWindow(window)));
+                                 DescribeWindow(IntervalsOf(*state))));
     }
     co_await shard->env.Sleep(kLookForRoundEvery);
   }
@@ -177,7 +189,7 @@ Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job) {
 
 Async<Status> ExtendCut(const ShardContext* shard, PlaceInLog place, peer::BackupManifest* manifest) {
   const peer::LogBase& base = place.base;
-  CutExtension cut(base, manifest->cut(), place.stamp, place.time_us, 2 * shard->config->log_round_interval);
+  CutExtension cut(base, manifest->cut(), place.stamp, place.time_us);
   for (uint64_t folder = base.first_round() / kRoundsOfAFolder;
        !cut.is_whole() && folder <= base.last_round() / kRoundsOfAFolder; ++folder) {
     auto names = co_await place.storage->List(LogFolderOf("rounds", folder));

@@ -24,6 +24,8 @@ struct StoredLog {
 };
 // `url`: as users give it. kNotFound: there is no log. `shard` outlives all these calls.
 Async<Result<StoredLog>> OpenLog(const ShardContext* shard, std::string url);
+// Of the files of the latest rounds, those with this number or a higher one, in ascending order.
+Async<Result<std::vector<std::string>>> ListRoundsFrom(BackupStoragePtr storage, uint64_t first);
 // As of the last round that can be read. Empty: there is none. `damage`, unless it is nullptr, gets the error of a
 // later round.
 Async<Result<peer::LogState>> ReadLastState(BackupStoragePtr storage, std::string* damage = nullptr);
@@ -45,7 +47,7 @@ struct PlaceInLog {
   BackupStoragePtr storage;
   peer::LogBase base;
   WallMicros time_us = 0;
-  uint64_t stamp = 0;  // Only of a pin.
+  uint64_t stamp = 0;
 };
 // The job has a time or a pin. Waits up to a minute for this cluster's log to reach it. kNotFound: the log lacks it.
 Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job);

@@ -85,8 +85,7 @@ Async<Status> LogBases::MakeBase(peer::LogState state) {
   base.set_first_round(state.next_round());
   base.set_cut(manifest.cut().stamp());
   base.set_closed(base.cut());
-  base.set_earliest_us(manifest.cut().time_us());
-  base.set_latest_us(base.earliest_us());
+  base.set_time_us(manifest.cut().time_us());
   for (const peer::BackedUpTree& tree : manifest.trees()) {
     for (const peer::BackupPack& pack : tree.packs()) base.set_bytes(base.bytes() + pack.bytes_used());
   }
@@ -105,7 +104,7 @@ Async<Status> LogBases::AddBase(peer::LogBase base) {
     if (shard_->Now() >= until) co_return Fail(stored.error());
     co_await shard_->env.Sleep(std::chrono::seconds(1));
   }
-  shard_->env.log.Info("table_log_base_made base={} time={} bytes={}", base.id(), FormatLogTime(base.earliest_us()),
+  shard_->env.log.Info("table_log_base_made base={} time={} bytes={}", base.id(), FormatLogTime(base.time_us()),
                        base.bytes());
   on_base_();
   co_return Status{};
@@ -119,17 +118,18 @@ Async<Status> LogBases::Tidy() {
   Result<peer::LogState> state = co_await record_->Read();
   if (!state) co_return Fail(state.error());
   const WallMicros now = TimeOfCuts(*shard_), day = static_cast<WallMicros>(shard_->config->log_day.count());
-  const auto window_begins = [now, day](const peer::LogState& of) { return now - std::min(now, of.days() * day); };
+  const auto expired = [now, day](const peer::LogState& of) {
+    return ExpiredBases(of, now - std::min(now, of.days() * day), now);
+  };
   // The window of a log that stands still stays as it is.
-  if (!IsCurrent(*state) || (!state->untidy() && state->bases(0).latest_us() >= window_begins(*state)))
-    co_return Status{};
+  if (!IsCurrent(*state) || (!state->untidy() && expired(*state) == 0)) co_return Status{};
   const Result<BackupStoragePtr> storage = co_await OpenOwnLog(shard_, state->url());
   if (!storage) co_return Fail(storage.error());
   const Result<std::set<std::string>> needed = co_await NeededBases(*storage, *state);
   if (!needed) co_return Fail(needed.error());
   const uint64_t reader = state->reader();
   state = co_await record_->Update(
-      [&](peer::LogState* of) { return of->reader() == reader && Retain(window_begins(*of), *needed, of); });
+      [&](peer::LogState* of) { return of->reader() == reader && Retain(expired(*of), *needed, of); });
   if (!state) co_return Fail(state.error());
   if (state->reader() != reader || !state->untidy()) co_return Status{};
 

@@ -3,6 +3,18 @@
 #include "node/service/values/table/tables.h"
 
 namespace dynamo {
+namespace {
+
+constexpr char kKeyOfLogSettings[] = "log/settings";
+
+Bytes EncodeLogSettings(const peer::LogState& state) {
+  peer::LogState settings;
+  settings.set_url(state.url());
+  settings.set_days(state.days());
+  return settings.SerializeAsString();
+}
+
+}  // namespace
 
 LogStatus StatusOfLog(const peer::LogState& state, WallMicros now) {
   LogStatus status;
@@ -10,8 +22,11 @@ LogStatus StatusOfLog(const peer::LogState& state, WallMicros now) {
   status.url = state.url();
   status.days = state.days();
   status.window = IntervalsOf(state);
+  const WallMicros latest = status.window.empty() ? state.started_us() : ServedTimesOf(state).back().latest_us;
+  // Clocks that were ahead have left later times.
+  std::erase_if(status.window, [latest](const LogInterval& interval) { return interval.earliest_us > latest; });
+  if (!status.window.empty()) status.window.back().latest_us = latest;
   status.is_current = IsCurrent(state) && !status.window.empty();
-  const WallMicros latest = status.window.empty() ? state.started_us() : status.window.back().latest_us;
   status.lag = Duration(now - std::min(now, latest));
   status.ahead = Duration(state.ahead_us());
   status.backlog_bytes = state.backlog_bytes();
@@ -40,9 +55,8 @@ LogKeeper::LogKeeper(const BackupNode* node, LogRecord* record, Backups::RunRest
 
 void LogKeeper::OnRecord(const table::Record& record) {
   if (!record_->OnRead(record)) return;
-  if (record.value.empty() && !last_settings_.url.empty()) resuming_.Wake();
+  if (stored_settings_ != EncodeLogSettings(record_->last_seen())) remembering_.Wake();
   if (record.value.empty()) return;
-  last_settings_ = {record_->last_seen().url(), record_->last_seen().days()};
   rounds_.Wake();
   bases_.OnState();
   restores_.Wake();
@@ -50,16 +64,33 @@ void LogKeeper::OnRecord(const table::Record& record) {
     Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Measure(); });
 }
 
-// A log that was stopped leaves its time in the state.
-Async<Result<Duration>> LogKeeper::Resume() {
-  const Result<peer::LogState> stored = co_await record_->Update([this](peer::LogState* state) {
+Async<Result<Duration>> LogKeeper::Remember() {
+  Storage& storage = *shard_->env.storage;
+  if (!stored_settings_) {
+    const auto read = co_await storage.Get(ColumnFamily::kMeta, kKeyOfLogSettings);
+    if (!read && read.error().code != Errc::kCorrupt) co_return Fail(read.error());
+    stored_settings_ = read.value_or(std::nullopt).value_or(Bytes());
+  }
+  // A log that was stopped leaves its time in the state.
+  if (record_->last_seen().started_us() == 0) co_return (co_await Resume()).map([] { return Job::kUntilWoken; });
+  Bytes settings = EncodeLogSettings(record_->last_seen());
+  if (settings == stored_settings_) co_return Job::kUntilWoken;
+  WriteOps ops{{WriteOp::Kind::kPut, ColumnFamily::kMeta, kKeyOfLogSettings, settings}};
+  if (auto written = co_await storage.Write(std::move(ops)); !written) co_return Fail(std::move(written.error()));
+  stored_settings_ = std::move(settings);
+  co_return Job::kUntilWoken;
+}
+
+Async<Status> LogKeeper::Resume() {
+  peer::LogState settings;
+  if (!settings.ParseFromString(stored_settings_.value_or(Bytes())) || settings.url().empty()) co_return Status{};
+  const Result<peer::LogState> stored = co_await record_->Update([&](peer::LogState* state) {
     if (state->started_us() != 0) return false;
-    state->set_url(last_settings_.url);
-    state->set_days(last_settings_.days);
+    *state = settings;
     state->set_started_us(TimeOfCuts(*shard_));
     return true;
   });
-  co_return stored.map([](const peer::LogState&) { return Job::kUntilWoken; });
+  co_return stored.map([](const peer::LogState&) {});
 }
 
 void LogKeeper::Measure() {

@@ -1,4 +1,4 @@
-// The jobs of the log and its metrics, on shard 0. Nothing runs here in a cluster that has never had a log.
+// The jobs of the log and its metrics, on shard 0. No round runs in a cluster that has never had a log.
 #pragma once
 
 #include "node/env/handler/recovery_handler.h"
@@ -17,8 +17,10 @@ class LogKeeper {
  private:
   // After each refresh of the catalog.
   void OnRecord(const table::Record& record);
+  // Keeps the log's settings on this node's disk, for Resume.
+  Async<Result<Duration>> Remember();
   // Starts the log again after the catalog was lost with its state.
-  Async<Result<Duration>> Resume();
+  Async<Status> Resume();
   void Measure();
 
   ShardContext* shard_;
@@ -28,8 +30,8 @@ class LogKeeper {
   TableRestores restores_;
   Gauge &lag_, &ahead_, &holes_, &current_;
   bool measures_ = false;
-  LogSettings last_settings_;
-  Job resuming_{shard_->env, [this] { return Resume(); }};
+  std::optional<Bytes> stored_settings_;  // nullopt: they have not been read yet.
+  Job remembering_{shard_->env, [this] { return Remember(); }};
 };
 
 }  // namespace dynamo

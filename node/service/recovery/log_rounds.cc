@@ -11,6 +11,8 @@ namespace {
 // Each round renews it, also while the destination is down. It outlasts a cluster that is switched off for a weekend.
 constexpr Duration kLogLease = std::chrono::hours(7 * 24);
 
+Duration PauseMaxOf(const ShardContext& shard) { return 6 * shard.config->log_round_interval; }
+
 }  // namespace
 
 Async<Result<BackupStoragePtr>> OpenOwnLog(const ShardContext* shard, std::string url) {
@@ -83,6 +85,7 @@ Async<Status> LogRounds::ChooseReader(std::string url) {
     if (stored->next_round() > state->next_round()) {
       state->set_next_round(stored->next_round());
       *state->mutable_bases() = stored->bases();
+      *state->mutable_spans() = stored->spans();
       state->set_first_folder(stored->first_folder());
     }
     state->set_reader(id);
@@ -116,28 +119,42 @@ Async<Result<bool>> LogRounds::BeginHole(std::string cause, std::function<bool(c
   co_return ends;
 }
 
-// After all volumes went back to snapshots, the partitions give out versions that the folder has with other changes. A
-// former leader may have written one round that the catalog lacks.
-Async<Result<bool>> LogRounds::ContinuesFolder(BackupStoragePtr storage) {
+// After all volumes went back to snapshots, the partitions give out versions that the folder has with other changes.
+// One round that the catalog lacks may as well be that of a former leader. No cursor has passed it, so it is deleted.
+Async<Result<bool>> LogRounds::ContinuesFolder(BackupStoragePtr storage, uint64_t next_round) {
   if (compared_reader_ == reader_->id()) co_return true;
-  const Result<peer::LogState> stored = co_await ReadLastState(std::move(storage));
-  if (!stored) co_return Fail(stored.error());
-  const Result<bool> ended = co_await BeginHole(
-      "the folder has later rounds than the cluster",
-      [next = stored->next_round()](const peer::LogState& now) { return next > now.next_round() + 1; });
-  if (ended == false) compared_reader_ = reader_->id();
-  co_return ended.map(std::logical_not());
+  const auto later = co_await ListRoundsFrom(storage, next_round);
+  if (!later) co_return Fail(later.error());
+  if (later->empty()) {
+    compared_reader_ = reader_->id();
+    co_return true;
+  }
+  const auto is_unchanged = [next_round](const peer::LogState& now) { return now.next_round() == next_round; };
+  if (RoundInName(later->back()) > next_round)
+    co_return (co_await BeginHole("the folder has later rounds than the cluster", is_unchanged)).map([](bool) {
+      return false;
+    });
+  const Result<peer::LogState> fenced = co_await record_->Update([&is_unchanged](peer::LogState* now) {
+    if (is_unchanged(*now)) now->set_generation(now->generation() + 1);
+    return is_unchanged(*now);
+  });
+  if (!fenced) co_return Fail(fenced.error());
+  for (size_t i = 0; is_unchanged(*fenced) && i < later->size(); ++i) {
+    if (Status deleted = co_await storage->Delete((*later)[i]); !deleted) co_return Fail(std::move(deleted.error()));
+  }
+  co_return false;
 }
 
 Async<Status> LogRounds::RunRound(peer::LogState state) {
   const uint64_t id = reader_->id();
-  FeedReader::Seals seals = co_await reader_->Seal(state.clock());
+  FeedReader::Seals seals = co_await reader_->Seal(LeastStampAt(state, TimeOfCuts(*shard_), PauseMaxOf(*shard_)));
   if (seals.dropped_by) {
     std::string cause = fmt::format("partition {} has dropped changes", *seals.dropped_by);
     co_return (co_await BeginHole(std::move(cause), [](const peer::LogState&) { return true; })).map([](bool) {});
   }
   const Result<BackupStoragePtr> storage = co_await OpenOwnLog(shard_, state.url());
-  const Result<bool> continues = storage ? co_await ContinuesFolder(*storage) : Fail(storage.error());
+  const Result<bool> continues =
+      storage ? co_await ContinuesFolder(*storage, state.next_round()) : Fail(storage.error());
   if (continues == false) co_return Status{};
   Status copied = continues.map([](bool) {});
   if (copied) {
@@ -164,18 +181,19 @@ Async<Status> LogRounds::StoreRound(BackupStoragePtr storage, peer::LogState sta
   round.set_number(state.next_round());
   const table::Stamp closed = reader_->ClosedAfter(round);
   const std::string new_base = state.new_base().id();
-  AddRound(round, closed, &state);
+  AddRound(round, closed, PauseMaxOf(*shard_), &state);
   *round.mutable_state() = std::move(state);
   const std::string name = RoundFileOf("rounds", round.number(), shard_->env.random->Secret());
   if (Status put = co_await storage->Put(name, EncodeBackupBlock(round)); !put) co_return put;
 
   bool is_next = false;
   const Result<peer::LogState> stored = co_await record_->Update([&](peer::LogState* now) {
-    is_next = now->reader() == round.reader() && now->next_round() == round.number();
+    is_next = now->reader() == round.reader() && now->next_round() == round.number() &&
+              now->generation() == round.state().generation();
     if (!is_next) return false;
     // A base that has ended meanwhile waits for the next manifest.
     const std::unique_ptr<peer::LogBase> later(now->new_base().id() != new_base ? now->release_new_base() : nullptr);
-    AddRound(round, closed, now);
+    AddRound(round, closed, PauseMaxOf(*shard_), now);
     if (later != nullptr) *now->mutable_new_base() = *later;
     now->set_backlog_bytes(seals.backlog_bytes);
     return true;

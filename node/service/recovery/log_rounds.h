@@ -29,9 +29,8 @@ class LogRounds {
   Async<Status> ChooseReader(std::string url);
   Async<Status> BeginReader();
   Async<Status> RunRound(peer::LogState state);
-  // Once for each reader at this node. Ends the reader, and returns false, if the folder has later rounds than the
-  // catalog.
-  Async<Result<bool>> ContinuesFolder(BackupStoragePtr storage);
+  // Once for each reader at this node. False: the folder had later rounds than the catalog, and the round begins again.
+  Async<Result<bool>> ContinuesFolder(BackupStoragePtr storage, uint64_t next_round);
   // Ends the reader if `has_failed` holds for the present state, and returns whether it does.
   Async<Result<bool>> BeginHole(std::string cause, std::function<bool(const peer::LogState&)> has_failed);
   // The manifest, the state, and then the cursors.

@@ -16,8 +16,6 @@ constexpr Duration kUsualLagMax = std::chrono::minutes(1);
 WallMicros SecondAtOrBefore(WallMicros time) { return time - time % kMicrosOfASecond; }
 WallMicros SecondAtOrAfter(WallMicros time) { return SecondAtOrBefore(time + kMicrosOfASecond - 1); }
 
-bool KeepsFailing(const LogStatus& log) { return !log.error.empty() && log.lag > kUsualLagMax; }
-
 // By the clock of the log, from which the clock of this node may differ.
 WallMicros PresentOf(const LogStatus& log) { return LatestTimeOf(log) + static_cast<WallMicros>(log.lag.count()); }
 
@@ -30,8 +28,8 @@ tl::unexpected<Error> NotYetAvailable(std::string_view why) {
 }  // namespace
 
 WallMicros LatestTimeOf(const LogStatus& log) {
-  return log.url.empty() || !log.is_current || log.window.empty() || KeepsFailing(log) ? 0
-                                                                                       : log.window.back().latest_us;
+  const bool is_usable = !log.url.empty() && log.is_current && !log.window.empty() && log.lag <= kUsualLagMax;
+  return is_usable ? log.window.back().latest_us : 0;
 }
 
 bool AsksForRecovery(uint64_t table_id, Parameter settings) {
@@ -47,7 +45,6 @@ std::optional<RecoveryWindow> RecoveryWindowOf(uint64_t table_id, Parameter sett
   const WallMicros earliest =
       SecondAtOrAfter(std::max({log.window.back().earliest_us, static_cast<WallMicros>(recovery["Since"].number()),
                                 present - std::min(present, days * kMicrosOfADay)}));
-  if (earliest > latest && log.lag > kUsualLagMax) return std::nullopt;
   return RecoveryWindow{days, earliest, std::max(earliest, latest)};
 }
 
@@ -55,7 +52,8 @@ Status CheckLog(const LogStatus& log) {
   if (log.url.empty())
     return Invalid("Backups and point-in-time recovery need the log of tables: start it with dynamoctl backup log URL");
   if (LatestTimeOf(log) != 0) return {};
-  if (KeepsFailing(log)) return NotYetAvailable("the log of tables fails");
+  if (!log.error.empty()) return NotYetAvailable("the log of tables fails");
+  if (log.is_current) return NotYetAvailable("the log of tables is more than a minute behind");
   return NotYetAvailable(log.window.empty() ? "the log of tables waits for its first base"
                                             : "the log of tables has a hole, and waits for its next base");
 }
@@ -73,7 +71,6 @@ Status EnableRecovery(uint64_t table_id, uint32_t days, const LogStatus& log, js
                                       {"Since", static_cast<int64_t>(PresentOf(log))}};
   }
   ObjectIn(settings, "Recovery")["Days"] = static_cast<int64_t>(days);
-  if (!RecoveryWindowOf(table_id, *settings, log)) return NotYetAvailable("the log of tables is late");
   return {};
 }
 

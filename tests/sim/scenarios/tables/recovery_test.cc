@@ -1,4 +1,4 @@
-// The log of tables, and the rules R1 to R14 of docs/dev/recovery.md.
+// The log of tables, and the rules R1 to R15 of docs/dev/recovery.md.
 #include <gmock/gmock.h>
 
 #include "tests/sim/scenarios/tables/logged_cluster.h"
@@ -283,6 +283,41 @@ TEST(Recovery, AFolderWithLaterRoundsThanTheCatalogMakesAHole) {
   EXPECT_EQ(cluster.ItemsAt(before), Items{undone});
 }
 
+TEST(Recovery, OneRoundThatTheCatalogLacksIsNoPartOfAnyCut) {
+  for (const std::string_view bug : {kNoBug, std::string_view("unknown-round-stays")}) {
+    LoggedCluster cluster(LoggedCluster::Config(bug)), ahead(LoggedCluster::Config(bug));
+    for (LoggedCluster* each : {&cluster, &ahead}) each->StartLog();
+    cluster.Crash({0, 1, 2});
+    ahead.PutIn(1, "undone");
+    ASSERT_TRUE(ahead.Poll([&] { return !ahead.RoundsWithChanges().empty(); }));
+    ASSERT_EQ(FilesIn(ahead, "log/rounds/").size(), FilesIn(cluster, "log/rounds/").size() + 1);
+    cluster.files() = ahead.files();
+    cluster.StartAll();
+    ASSERT_TRUE(cluster.AwaitWhole());
+    const table::Item afterwards = cluster.PutIn(2);
+    EXPECT_EQ(cluster.ItemsAt(cluster.Logged()) == Items{afterwards}, bug == kNoBug);
+    EXPECT_EQ(cluster.Log().window.size(), 1u);
+  }
+}
+
+TEST(Recovery, TheLogResumesAfterTheCatalogWasLostAndAllOtherNodesHaveRestarted) {
+  LoggedCluster cluster(LoggedCluster::Config(kNoBug, 3, /*spares=*/1), /*n_val=*/1);
+  const size_t owner = cluster.FirstOwnerOf(table::kCatalogPartition);
+  cluster.at = (owner + 1) % 3;
+  cluster.StartLog(/*days=*/7);
+  cluster.RunFor(10s);
+  const ClusterId id = cluster.NewestTopology()->cluster;
+  const NodeId lost = cluster.IdOf(owner);
+  cluster.Crash({0, 1, 2});
+  for (const size_t node : {cluster.at, (owner + 2) % 3}) cluster.node(node).Start();
+  cluster.RunFor(30s);
+  cluster.Decide(ReplaceMember{lost, cluster.MemberOf(3)});
+  cluster.Decide(AcceptLoss{{id, {lost}, "ada", 0}, {0, 1, 2, 3, 4, 5, 6, 7}});
+  ASSERT_TRUE(cluster.Poll([&] { return cluster.On(cluster.recovery().ReadLog()).value_or(LogStatus()).is_current; }));
+  EXPECT_EQ(cluster.Log().days, 7u);
+  EXPECT_EQ(cluster.Log().window.size(), 2u);
+}
+
 // ---- Clocks
 
 TEST(Recovery, OneClockThatIsYearsOffDoesNoHarm) {
@@ -302,20 +337,24 @@ TEST(Recovery, OneClockThatIsYearsOffDoesNoHarm) {
   }
 }
 
-TEST(Recovery, TimesAndPinsWorkAfterAllClocksWereAhead) {
-  for (const Duration skew : {Duration(1h), kOneYear}) {
-    SCOPED_TRACE(skew.count());
+TEST(Recovery, TimesAndPinsWorkAfterTheClocksWereWrong) {
+  const std::vector<std::vector<Duration>> skews{{kOneYear}, {1h, 2h}, {1h, -1min}, {-1h}, {-240h}, {-100s}};
+  for (const std::vector<Duration>& steps : skews) {
+    SCOPED_TRACE(fmt::format("{} us, then {}", steps.front().count(), steps.back().count()));
     LoggedCluster cluster;
     cluster.StartLog();
+    cluster.RunFor(1min);
     const table::Item first = cluster.PutIn(1);
     const WallMicros before = cluster.Logged();
-    cluster.SetAllClocks(skew);
-    cluster.RunFor(10s);
+    cluster.RunFor(70s);
     const table::Item second = cluster.PutIn(2);
-    cluster.RunFor(20min);
+    for (const Duration skew : steps) {
+      cluster.SetAllClocks(skew);
+      cluster.RunFor(40s);
+    }
     cluster.SetAllClocks(0s);
     cluster.RunFor(30s);
-    EXPECT_GT(cluster.Log().ahead, skew / 2);
+    EXPECT_GE(cluster.Log().ahead, steps.front() / 2);
     const table::Item third = cluster.PutIn(3);
     const WallMicros after = cluster.Logged();
     const table::Item fourth = cluster.PutIn(4);
@@ -329,6 +368,38 @@ TEST(Recovery, TimesAndPinsWorkAfterAllClocksWereAhead) {
     cluster.Logged();
     EXPECT_EQ(cluster.ItemsAt(BackupJob::kLatest), cluster.Present());
   }
+}
+
+TEST(Recovery, ALogThatStartsWhileTheClocksAreAheadHasThePresentAfterwards) {
+  CutsHoldOnlyWithout({"time-is-always-the-stamp"}, [](LoggedCluster& cluster) {
+    cluster.SetAllClocks(48h);
+    cluster.RunFor(30s);
+    cluster.StartLog();
+    cluster.SetAllClocks(0s);
+    cluster.RunFor(30s);
+    const table::Item item = cluster.PutIn(1);
+    const WallMicros time = cluster.Moment();
+    cluster.RunFor(5s);
+    cluster.PutIn(2);
+    return cluster.ItemsAt(time) == Items{item};
+  });
+}
+
+TEST(Recovery, AClusterThatIsLostWhileItsClocksAreBehindKeepsItsTimes) {
+  CutsHoldOnlyWithout({"last-span-wins"}, [](LoggedCluster& cluster) {
+    cluster.StartLog();
+    const table::Item earlier = cluster.PutIn(1);
+    cluster.RunFor(30s);
+    const WallMicros before = cluster.Moment();
+    cluster.RunFor(2min);
+    cluster.PutIn(2);
+    cluster.SetAllClocks(-140s);
+    cluster.RunFor(30s);
+    cluster.PutIn(3);
+    cluster.RunFor(5s);
+    EXPECT_EQ(cluster.ItemsAt(BackupJob::kLatest), cluster.Present());
+    return cluster.ItemsAt(before) == Items{earlier};
+  });
 }
 
 // ---- Backups

@@ -79,12 +79,13 @@ TEST_F(TableRecovery, IsOffDuringAHoleAndBeginsAnewAfterIt) {
   EXPECT_EQ(Window(log), (RecoveryWindow{35, kBase + 2 * kDay, kBase + 3 * kDay}));
 }
 
-TEST_F(TableRecovery, PromisesNoTimeThatALateLogLacks) {
+TEST_F(TableRecovery, IsOffWhileTheLogIsLateAlsoWithoutAnError) {
   const LogStatus late = LogUntil(kBase, seconds(61));
   EXPECT_EQ(TypeOf(Enable(late).error()), "ContinuousBackupsUnavailableException");
   ASSERT_TRUE(Enable(LogUntil(kBase)));
   EXPECT_EQ(Window(late), std::nullopt);
-  EXPECT_EQ(Window(LogUntil(kBase + kDay, seconds(3600))), (RecoveryWindow{35, kBase + 10 * kSecond, kBase + kDay}));
+  EXPECT_EQ(Window(LogUntil(kBase + kDay, seconds(61))), std::nullopt);
+  EXPECT_EQ(Window(LogUntil(kBase + kDay, seconds(60))), (RecoveryWindow{35, kBase + 10 * kSecond, kBase + kDay}));
 }
 
 TEST_F(TableRecovery, DoesNotPassToACopyOfTheTable) {
