@@ -142,6 +142,7 @@ if(NOT DYNAMO_SANITIZE)
     COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --only tables=always --plant fence-not-read --expect-violation)
   dynamo_program_test(transaction_model sim-short COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/transaction_model.py")
   dynamo_program_test(recovery_model sim-short COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/recovery_model.py")
+  dynamo_program_test(replica_model sim-short COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/replica_model.py")
   dynamo_program_test(sim_short_finds_no-fetch sim-short
     COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --plant no-fetch --expect-violation)
   dynamo_program_test(sim_short_sites sim-short COMMAND simulate_bugs --seeds 1..40 --only sites=several)
