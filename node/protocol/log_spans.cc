@@ -136,12 +136,18 @@ std::optional<ServedTimes> FindTime(const peer::LogState& state, WallMicros time
 
 std::vector<std::pair<WallMicros, WallMicros>> WindowOf(const peer::LogState& state) {
   std::vector<ServedTimes> served = ServedTimesOf(state);
-  std::ranges::sort(served, {}, &ServedTimes::earliest_us);
   std::vector<std::pair<WallMicros, WallMicros>> window;
+  if (served.empty()) return window;
+  const WallMicros present = served.back().latest_us;
+  std::ranges::sort(served, {}, &ServedTimes::earliest_us);
   for (const ServedTimes& times : served) {
     if (window.empty() || window.back().second + 1 < times.earliest_us) window.emplace_back(times.earliest_us, 0);
     window.back().second = std::max(window.back().second, times.latest_us);
   }
+  auto last = std::ranges::lower_bound(window, present, {}, &std::pair<WallMicros, WallMicros>::second);
+  if (const WallMicros end = std::exchange(last->second, present); end > present)
+    last = window.emplace(last + 1, present + 1, end) - 1;
+  std::rotate(window.begin(), last + 1, window.end());
   return window;
 }
 

@@ -36,7 +36,8 @@ struct ServedTimes {
 std::vector<ServedTimes> ServedTimesOf(const peer::LogState& state);
 // Of several spans with the time, the longest has most probably had the right clocks. nullopt: none has the time.
 std::optional<ServedTimes> FindTime(const peer::LogState& state, WallMicros time);
-// The times that can be restored, with both ends, in ascending order.
+// The times that can be restored, with both ends. The last interval ends with the latest state. The intervals ascend,
+// but those that only a wrong clock has put after the latest state come first.
 std::vector<std::pair<WallMicros, WallMicros>> WindowOf(const peer::LogState& state);
 
 }  // namespace dynamo

@@ -174,8 +174,9 @@ Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job) {
       if (const peer::LogBase* const base = BaseFor(*state, *pin))
         co_return PlaceInLog{log->storage, *base, time, pin->cut()};
     } else if (!may_come && !served.empty()) {
-      // The latest time keeps its meaning when a restore is repeated with it.
-      if (const std::optional<ServedTimes> found = time == latest ? served.back() : FindTime(*state, time))
+      // Tools ask for the latest state by its time, in whole milliseconds.
+      const bool is_latest = time >= served.back().earliest_us && time <= latest && latest - time < 1000;
+      if (const std::optional<ServedTimes> found = is_latest ? served.back() : FindTime(*state, time))
         co_return PlaceInLog{log->storage, *found->base, time, found->StampAt(time)};
     }
     if (!may_come || shard->Now() >= until) {

@@ -22,10 +22,9 @@ LogStatus StatusOfLog(const peer::LogState& state, WallMicros now) {
   status.url = state.url();
   status.days = state.days();
   status.window = IntervalsOf(state);
-  const WallMicros latest = status.window.empty() ? state.started_us() : ServedTimesOf(state).back().latest_us;
-  // Clocks that were ahead have left later times.
+  const WallMicros latest = status.window.empty() ? state.started_us() : status.window.back().latest_us;
+  // A cluster does not show times that are yet to come.
   std::erase_if(status.window, [latest](const LogInterval& interval) { return interval.earliest_us > latest; });
-  if (!status.window.empty()) status.window.back().latest_us = latest;
   status.is_current = IsCurrent(state) && !status.window.empty();
   status.lag = Duration(now - std::min(now, latest));
   status.ahead = Duration(state.ahead_us());

@@ -135,10 +135,12 @@ TEST_F(LogOfOnePartition, KeepsItsTimesWhileTheClocksAreBehind) {
   Begin(5000);
   RunRounds(5010, 5200);
   RunRounds(100, 120);
-  EXPECT_THAT(Window(), ElementsAre(Pair(100, 120), Pair(5000, 5200)));
+  EXPECT_THAT(Window(), ElementsAre(Pair(5000, 5200), Pair(100, 120)));
   EXPECT_EQ(ServedTimesOf(state_).back().StampAt(120 * kSecond), clock_);
   RunRound(5240);
   EXPECT_THAT(Window(), ElementsAre(Pair(100, 120), Pair(5000, 5240)));
+  RunRounds(5100, 5110);
+  EXPECT_THAT(Window(), ElementsAre(Pair(5110, 5240), Pair(100, 120), Pair(5000, 5110)));
 }
 
 TEST_F(LogOfOnePartition, KeepsFewSpansAndAllTimesAfterManyPauses) {
@@ -171,8 +173,7 @@ TEST_F(LogOfOnePartition, RestoresTheTimesBeforeAndAfterAnyJumpsOfTheClocks) {
       if (is_wrong && random() % 20 == 0) BeginReader(state_.reader() + 1);
       RunRound(shown);
       if (NeedsBase(state_, shown * kSecond, kDay)) MakeBase(shown);
-      if (IsCurrent(state_) && time >= kRightFrom + 20)
-        ASSERT_EQ(ServedTimesOf(state_).back().latest_us, time * kSecond) << seed;
+      if (IsCurrent(state_) && time >= kRightFrom + 20) ASSERT_EQ(Window().back().second, time) << seed;
     }
     for (const auto& [time, stamp] : stamps) {
       if (time > kWrongFrom - 70 && (time < kRightFrom + 20 || time > kLast - 20)) continue;

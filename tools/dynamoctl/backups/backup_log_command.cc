@@ -81,7 +81,8 @@ std::string DescribeWindow(const std::vector<admin::LogInterval>& window, bool c
   for (size_t i = 0; i < window.size(); ++i) {
     text += fmt::format("Window   from {} to {}\n", admin::MomentText(window[i].earliest_ms),
                         admin::MomentText(window[i].latest_ms));
-    if (i < holes.size())
+    // Times that a wrong clock has put after the latest one come first.
+    if (i < holes.size() && (holes[i].before_ms == 0 || holes[i].before_ms > holes[i].after_ms))
       text += fmt::format("Hole     {}{}\n", admin::HoleText(holes[i]),
                           holes[i].before_ms == 0 ? ", until the next base" : "");
   }

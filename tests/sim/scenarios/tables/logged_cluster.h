@@ -93,6 +93,10 @@ class LoggedCluster : public OrdersCluster {
     job.pin = std::move(pin);
     return job;
   }
+  // As dynamoctl and the operator choose the latest time.
+  WallMicros LatestListed() {
+    return Must(On(node(at).service().backups().List(kBackups))).log.back().latest_us / 1000 * 1000;
+  }
   // Into another cluster.
   Result<RestoredCut> Restored(BackupJob job) { return RestoreElsewhere(this, files(), std::move(job)); }
   // After a failed restore, the only item is the error.

@@ -366,7 +366,7 @@ TEST(Recovery, TimesAndPinsWorkAfterTheClocksWereWrong) {
     EXPECT_EQ(cluster.ItemsAt(after), (Items{first, second, third}));
     EXPECT_EQ(cluster.ItemsAt(cluster.From(0, pin)), (Items{first, second, third, fourth}));
     cluster.Logged();
-    EXPECT_EQ(cluster.ItemsAt(BackupJob::kLatest), cluster.Present());
+    EXPECT_EQ(cluster.ItemsAt(cluster.LatestListed()), cluster.Present());
   }
 }
 
@@ -398,6 +398,7 @@ TEST(Recovery, AClusterThatIsLostWhileItsClocksAreBehindKeepsItsTimes) {
     cluster.PutIn(3);
     cluster.RunFor(5s);
     EXPECT_EQ(cluster.ItemsAt(BackupJob::kLatest), cluster.Present());
+    EXPECT_EQ(cluster.ItemsAt(cluster.LatestListed()), cluster.Present());
     return cluster.ItemsAt(before) == Items{earlier};
   });
 }
