@@ -165,8 +165,7 @@ class ProcedureRun {
         !valid && write.kind != Kind::kRestore && write.kind != Kind::kCheck)
       return Fail(std::move(valid.error()));
 
-    const StoredItem before{0, old->size, old_indexed},
-        after{ExpiryOf(schema_, *next, view_->now()), ItemSize(*next), new_indexed};
+    const StoredItem before{0, old->size, old_indexed}, after{ExpiryOf(schema_, *next), ItemSize(*next), new_indexed};
     Written written{.attributes = Returned(write, old->item, *next),
                     .units = WriteUnits(std::max(old->size, after.size))};
     std::optional<ItemChange> change;
@@ -188,8 +187,9 @@ class ProcedureRun {
     }
     if (write.kind != WriteItem::Kind::kExpire) return Holds(write.condition, old.item);
     // Rule 9.
-    const uint64_t expiry = ExpiryOf(schema_, old.item, view_->now());
-    if (expiry != 0 && expiry <= std::min(write.expired_by, view_->now()) / kMicrosOfSecond) return true;
+    const WallMicros now = std::min(write.expired_by, view_->now());
+    const uint64_t expiry = ExpiryOf(schema_, old.item, now);
+    if (expiry != 0 && expiry <= now / kMicrosOfSecond) return true;
     if (expiry != old.expiry_seconds) PutAt(1, EncodeStoredItem(old.item, expiry));
     return false;
   }
@@ -548,8 +548,7 @@ class ProcedureRun {
         if (Status room = CheckTargetsHaveSpace(changes, /*deletes=*/false); !room)
           return Fail(std::move(room.error()));
         Append(std::move(changes), stored->item);
-      } else if (const uint64_t expiry = ExpiryOf(schema_, stored->item, view_->now());
-                 expiry != stored->expiry_seconds) {
+      } else if (const uint64_t expiry = ExpiryOf(schema_, stored->item); expiry != stored->expiry_seconds) {
         view_->Put({layout_.Bucket(schema_, nullptr), key}, EncodeStoredItem(stored->item, expiry));
       }
     }

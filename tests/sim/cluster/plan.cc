@@ -277,8 +277,6 @@ void DrawLog(Rng rng, bool always, Plan* plan) {
   service.log_round_interval = length / rng.Between(12, 30);
   if (rng.Chance(0.4)) service.log_day = length / 2;
   if (rng.Chance(0.25)) service.log_backlog_bytes = static_cast<uint64_t>(rng.Between(100'000, 3'000'000));
-  // The feeds have a second copy of the largest items, which moves with its partition.
-  service.transfer_bytes_per_second *= 4;
   // Few other plans have right clocks, without which the time of a cut promises nothing.
   if (!rng.Chance(0.4)) return;
   plan->cluster.drift_ppm_max = std::min<int64_t>(plan->cluster.drift_ppm_max, 200);

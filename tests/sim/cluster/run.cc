@@ -74,6 +74,8 @@ class Run {
       DrawConsistent(world_.MakeRng("consistent"), options.reduction.consistent_always || options.reduction.tables,
                      &plan_);
       plan_.consistent.tables = options.reduction.tables;
+      // As for other large values. Indexes, streams and feeds have further copies of the largest items.
+      if (plan_.consistent.tables) plan_.cluster.service.transfer_bytes_per_second *= 50;
     }
     if (!options.reduction.no_log) DrawLog(world_.MakeRng("log"), options.reduction.log_always, &plan_);
     plan_.consistent.cuts = plan_.consistent.tables && (plan_.log.kept || plan_.backups.made);

@@ -139,8 +139,9 @@ TEST_F(LogOfOnePartition, KeepsItsTimesWhileTheClocksAreBehind) {
   EXPECT_EQ(ServedTimesOf(state_).back().StampAt(120 * kSecond), clock_);
   RunRound(5240);
   EXPECT_THAT(Window(), ElementsAre(Pair(100, 120), Pair(5000, 5240)));
-  RunRounds(5100, 5110);
-  EXPECT_THAT(Window(), ElementsAre(Pair(5110, 5240), Pair(100, 120), Pair(5000, 5110)));
+  RunRounds(5250, 5500);
+  RunRounds(5400, 5410);
+  EXPECT_THAT(Window(), ElementsAre(Pair(5410, 5500), Pair(100, 120), Pair(5000, 5410)));
 }
 
 TEST_F(LogOfOnePartition, KeepsFewSpansAndAllTimesAfterManyPauses) {

@@ -27,6 +27,29 @@ TEST(Tables, RenewedItemDoesNotExpire) {
   });
 }
 
+TEST(Tables, ItemExpiresAlthoughItWasWrittenWhileTheClocksWereYearsAhead) {
+  OrdersCluster cluster;
+  const uint64_t now = cluster.client_clock().WallNow() / 1'000'000;
+  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(24h * 365 * 30);
+  cluster.Write(cluster.Order(1, "tag", 1, now + 60));
+  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(0s);
+  cluster.RunFor(3min);
+  EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
+}
+
+TEST(Tables, ItemWhoseTimeIsMoreThanFiveYearsPastStays) {
+  OrdersCluster cluster;
+  constexpr uint64_t kYear = uint64_t{365} * 86'400;
+  const uint64_t now = cluster.client_clock().WallNow() / 1'000'000;
+  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(std::chrono::seconds(3 * kYear));
+  cluster.RunFor(1min);
+  const std::vector<table::Item> staying{cluster.Order(1, "tag", 1, 3600), cluster.Order(2, "tag", 1, now - 3 * kYear)};
+  for (const table::Item& item : staying) cluster.Write(item);
+  cluster.Write(cluster.Order(3, "tag", 1, now - kYear));
+  cluster.RunFor(3min);
+  EXPECT_EQ(cluster.Scan(), staying);
+}
+
 // The expirer may be about to delete any note that is due.
 TEST(Tables, ItemThatIsWrittenAfterItsTimeGetsANoteThatIsNotYetDue) {
   OrdersCluster cluster;

@@ -107,6 +107,7 @@ class FakeLogOfTables : public RecoveryHandler {
   }
   LogStatus LastSeenLog() const override { return log; }
   Async<Result<LogStatus>> SetLog(LogSettings settings) override {
+    if (is_down) co_return Fail(Errc::kUnavailable, "the catalog does not answer");
     if (settings.url == "file:///other" && !settings.take_over) co_return Fail(Errc::kWrongCluster, "of another");
     log.url = settings.url;
     log.days = settings.days;
@@ -179,6 +180,7 @@ TEST_F(AdminApiTest, TheLogGetsItsDaysAndStopsOnlyForAnEmptyUrl) {
   recovery_.is_down = true;
   EXPECT_EQ(Ask(verb::put, "/backup-log", R"({"url":"file:///b"})").result_int(), 503u);
   EXPECT_EQ(recovery_.log.url, "file:///other");
+  recovery_.is_down = false;
   EXPECT_EQ(Ask(verb::put, "/backup-log", R"({"url":""})").result_int(), 200u);
   EXPECT_EQ(recovery_.log.url, "");
 }
