@@ -136,10 +136,12 @@ Async<Status> BackupCreation::WriteContent() {
   // Otherwise a gap names the partitions, and a restore leaves the tables unfinished.
   if (written && HasAllItems(manifest_)) {
     Result<peer::TableCut> cut = co_await reader.Finish();
-    if (cut) *manifest_.mutable_cut() = *std::move(cut);
-    if (!cut)
+    if (cut) {
+      *manifest_.mutable_cut() = *std::move(cut);
+    } else {
       AddGap(progress_.get(),
              "the tables are not of one instant, and may have parts of transactions: " + cut.error().message);
+    }
     progress_->cut_us = manifest_.cut().time_us();
   }
   co_await reader.End();

@@ -18,6 +18,7 @@ namespace {
 constexpr uint64_t kSecondUs = 1'000'000, kSecondMs = 1'000;
 constexpr uint64_t kStepMin = 16;             // Seconds, as in the notes.
 constexpr uint64_t kStepOfItemsMax = 65'536;  // Below a day.
+constexpr uint64_t kLateWriteMax = uint64_t{30} * 86'400;
 
 constexpr size_t kPageNotes = 256, kPageOfNotesBytes = 1u << 20;
 
@@ -78,7 +79,8 @@ std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& ke
   }
   if (expiry == 0) return std::nullopt;
   // An item can be written after its time. Its note must differ from those that are due, which may be being deleted.
-  if (is_item) expiry = std::max(expiry, now / kSecondUs);
+  // A much later time may be that of a wrong clock, and would never come.
+  if (is_item && now / kSecondUs < expiry + kLateWriteMax) expiry = std::max(expiry, now / kSecondUs);
   const uint64_t left = expiry - std::min(expiry, now / kSecondUs);
   const uint64_t step = std::clamp(std::bit_floor(left / 8), kStepMin, is_item ? kStepOfItemsMax : UINT64_MAX);
   NotesPlace place = NotesOfIndex(index_prefix);

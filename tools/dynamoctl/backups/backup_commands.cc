@@ -234,7 +234,7 @@ Result<uint64_t> TimeToRestore(const BackupArguments& arguments, admin::Client& 
     if (!begun && begun.error().code != Errc::kNotFound) return Fail(begun.error());
     return begun && begun->cut_ms != 0 ? begun->cut_ms : LatestTimeIn(arguments.operation.url, client);
   }
-  const auto at_ms = admin::ParseMoment(arguments.at);
+  auto at_ms = admin::ParseMoment(arguments.at);
   const auto now = floor<milliseconds>(system_clock::now().time_since_epoch());
   if (!at_ms || milliseconds(*at_ms) <= now + kClockErrorMax) return at_ms;
   // This machine's clock may be behind.

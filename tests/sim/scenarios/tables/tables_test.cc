@@ -31,7 +31,8 @@ TEST(Tables, ItemExpiresAlthoughItWasWrittenWhileTheClocksWereYearsAhead) {
   OrdersCluster cluster;
   const uint64_t now = cluster.client_clock().WallNow() / 1'000'000;
   for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(24h * 365 * 30);
-  cluster.Write(cluster.Order(1, "tag", 1, now + 60));
+  cluster.RunFor(30s);
+  cluster.Write(cluster.Order(1, "tag", 1, now + 90));
   for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(0s);
   cluster.RunFor(3min);
   EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
