@@ -8,6 +8,7 @@
 
 #include "node/core/consistent/carried_receipts.h"
 #include "node/core/values/encoded_value.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo::consistent {
 namespace {
@@ -60,7 +61,8 @@ std::optional<ObjectHeader> TryOwnHeader(LocalStore* store, const PlacedKey& key
 void AddToBatch(std::vector<NewerObject> newer, LocalStore* store, LocalStore::Batch* batch) {
   for (auto& [key, guard, had_value, listed] : newer) {
     auto object = std::make_shared<const Bytes>(listed.object);
-    batch->kept.push_back({key->position, SummaryOfObject(listed.header, *object), object});
+    if (!IsOrdered(key->key) || !IsReadOnce(key->key))
+      batch->kept.push_back({key->position, SummaryOfObject(listed.header, *object), object});
     store->Add(key, std::move(guard), store->ObjectOps(*key, *object), {had_value, listed.header.has_value}, batch);
   }
 }

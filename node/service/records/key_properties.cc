@@ -67,7 +67,11 @@ bool IsBackedUp(const ObjectKey& key) {
   return !IsOrdered(key) || kind == table::BucketKind::kCatalog || kind == table::BucketKind::kItems;
 }
 
-bool IsReadWithNeighbours(const ObjectKey& key) { return !table::IsWholeCollection(key.bucket, key.key); }
+bool IsReadWithNeighbours(const ObjectKey& key) {
+  return !IsReadOnce(key) && !table::IsWholeCollection(key.bucket, key.key);
+}
+
+bool IsReadOnce(const ObjectKey& key) { return table::KindOf(key.bucket) == table::BucketKind::kFeeds; }
 
 bool MayHideValue(const ShardContext& shard, const ObjectKey& key) {
   return redis::IsRedisKey(key) || ShowsOnlyLatest(shard, key);

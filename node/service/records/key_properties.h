@@ -30,6 +30,8 @@ Status CheckOpenToClients(const ShardContext& shard, const ObjectKey& key);
 bool IsBackedUp(const ObjectKey& key);
 // For a key in an ordered bucket. False: only a walk through the whole bucket reads it together with other keys.
 bool IsReadWithNeighbours(const ObjectKey& key);
+// For a key in an ordered bucket. At most one owner reads the value before it is deleted, so no copy of it pays.
+bool IsReadOnce(const ObjectKey& key);
 
 // ---- Listings and reaping go by what a read shows, not by what is stored: a key may have expired, and without
 // allow_mult a tombstone hides the earlier values beside it.
