@@ -157,7 +157,9 @@ Async<Status> TableCuts::TakeLog(WallMicros time, RecoveryHandler* recovery) {
   if (!status && status.error().code == Errc::kUnsupported && !cluster_->LostMembers().empty()) co_return Status{};
   if (!status) co_return Fail(status.error());
   // The error of one base stays until the next base has ended.
-  awaits_base_ = !status->is_current && (status->error.empty() || status->error.starts_with("cannot make a base"));
+  const std::string& error = status->error;
+  awaits_base_ = !status->is_current &&
+                 (error.empty() || error.starts_with("cannot make a base") || error.starts_with("log/folder"));
   const WallMicros latest = status->window.empty() ? 0 : status->window.back().latest_us;
   if (!status->is_current || latest < time || latest > WallTimeAt(cluster_->world().now() + std::chrono::minutes(1))) {
     co_return Fail(Errc::kUnavailable, fmt::format("current: {}, until {}, error: {}", status->is_current,
