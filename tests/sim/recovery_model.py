@@ -21,6 +21,8 @@ import sys
 from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 
+import model_runner
+
 RULES = (
     "clock-outlives-leader", "record-has-stamp",
     "one-stamp", "highest-prepare", "checks-count", "stamp-in-status", "finish-raises-clock", "check-raises-clock",
@@ -559,25 +561,9 @@ class Model:
             self.counts["backups"] += 1
 
 
-def first_violation(seeds: int, omitted: str, counts: collections.Counter[str]) -> str | None:
-    for seed in range(seeds):
-        try:
-            Model(seed, omitted, counts).run()
-        except AssertionError as violation:
-            return f"seed {seed}: {violation}"
-    return None
-
-
 def main() -> int:
     seeds = int(sys.argv[1]) if len(sys.argv) > 1 else 300
-    counts: collections.Counter[str] = collections.Counter()
-    violation = first_violation(seeds, "", counts)
-    found = {rule: first_violation(SEEDS_FOR_AN_OMISSION, rule, collections.Counter()) for rule in RULES}
-    for rule, how in found.items():
-        print(f"without {rule}: {how or 'NOT FOUND'}")
-    judged = ", ".join(f"{count} {what}" for what, count in sorted(counts.items()))
-    print(violation or f"{seeds} seeds hold ({judged}); {sum(map(bool, found.values()))} of {len(RULES)} omissions are found")
-    return 0 if violation is None and all(found.values()) else 1
+    return model_runner.check(lambda *arguments: Model(*arguments).run(), seeds, dict.fromkeys(RULES, range(SEEDS_FOR_AN_OMISSION)))
 
 
 if __name__ == "__main__":

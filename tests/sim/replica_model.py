@@ -22,6 +22,8 @@ import sys
 from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 
+import model_runner
+
 RULES = (
     "stamp-above-item", "stamp-above-purged", "purged-stamp-travels", "equal-write-is-stamped", "absent-deletion-is-stamped",
     "older-locks-end-first", "expiry-keeps-stamp", "expiry-is-sent",
@@ -692,30 +694,11 @@ class Model:
             self.judge(remaining)
 
 
-def violation_in(seed: int, omitted: str, counts: collections.Counter[str]) -> str | None:
-    try:
-        Model(seed, omitted, counts).run()
-    except AssertionError as violation:
-        return f"seed {seed}: {violation}"
-    return None
-
-
 def main() -> int:
-    seeds = set(range(int(sys.argv[1]) if len(sys.argv) > 1 else 300))
-    found = 0
-    for rule in RULES:
-        first, how = FIRST_SEEDS.get(rule, 0), None
-        for seed in range(first, first + SEEDS_FOR_AN_OMISSION):
-            if how := violation_in(seed, rule, collections.Counter()):
-                seeds.add(seed)  # It must hold with the rule.
-                found += 1
-                break
-        print(f"without {rule}: {how or 'NOT FOUND'}", flush=True)
-    counts: collections.Counter[str] = collections.Counter()
-    violation = next(filter(None, (violation_in(seed, "", counts) for seed in sorted(seeds))), None)
-    judged = ", ".join(f"{count} {what}" for what, count in sorted(counts.items()))
-    print(violation or f"{len(seeds)} seeds hold ({judged}); {found} of {len(RULES)} omissions are found")
-    return 0 if violation is None and found == len(RULES) else 1
+    seeds = int(sys.argv[1]) if len(sys.argv) > 1 else 300
+    firsts = dict.fromkeys(RULES, 0) | FIRST_SEEDS
+    searches = {rule: range(first, first + SEEDS_FOR_AN_OMISSION) for rule, first in firsts.items()}
+    return model_runner.check(lambda *arguments: Model(*arguments).run(), seeds, searches)
 
 
 if __name__ == "__main__":

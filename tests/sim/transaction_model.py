@@ -18,6 +18,8 @@ import sys
 from collections.abc import Callable, Generator
 from typing import Any
 
+import model_runner
+
 RULES = (
     "status-before-locks", "exclusive-locks", "shared-locks", "write-heeds-locks", "commit-checks-id", "unknown-commit-keeps-locks",
     "cancel-before-unlock", "committed-is-final", "resolver-checks-id", "read-heeds-locks", "get-reads-twice", "absent-has-version",
@@ -297,22 +299,9 @@ class Model:
         assert self.stored == self.history[-1], "a transaction is applied in part"
 
 
-def first_violation(seeds: int, omitted: str = "") -> str | None:
-    for seed in range(seeds):
-        try:
-            Model(seed, omitted).run()
-        except AssertionError as violation:
-            return f"seed {seed}: {violation}"
-    return None
-
-
 def main() -> int:
     seeds = int(sys.argv[1]) if len(sys.argv) > 1 else 2000
-    violation, found = first_violation(seeds), {rule: first_violation(seeds, rule) for rule in RULES}
-    for rule, how in found.items():
-        print(f"without {rule}: {how or 'NOT FOUND'}")
-    print(violation or f"{seeds} seeds hold; {sum(map(bool, found.values()))} of {len(RULES)} omissions are found")
-    return 0 if violation is None and all(found.values()) else 1
+    return model_runner.check(lambda seed, omitted, _: Model(seed, omitted).run(), seeds, dict.fromkeys(RULES, range(seeds)))
 
 
 if __name__ == "__main__":
