@@ -42,7 +42,7 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   endforeach()
   dynamo_script_test(large_sets races bench/large_sets.py)
   foreach(test IN ITEMS redis_import redis_beside_clients redis_cluster dynamodb_model dynamodb_differential dynamodb_import
-                        dynamodb_kinesis dynamodb_recovery)
+                        dynamodb_kinesis dynamodb_recovery dynamodb_replicas)
     dynamo_script_test(${test} compat compat/${test}.py)
   endforeach()
   dynamo_script_test(redis_differential_consistent compat compat/redis_differential.py --consistent --commands 4000)

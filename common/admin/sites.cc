@@ -23,4 +23,8 @@ std::string LagText(std::optional<uint64_t> lag_ms) {
   return fmt::format("{} ms", *lag_ms);
 }
 
+std::string ReplicaText(const Sites::Table& table) {
+  return table.state + ", lag " + LagText(table.lag_ms) + (table.message.empty() ? "" : "; " + table.message);
+}
+
 }  // namespace dynamo::admin

@@ -10,6 +10,16 @@ namespace dynamo::admin {
 
 // GET /sites
 struct Sites {
+  // A global table that has a replica at a site.
+  struct Table {
+    // "replicating", "comparing", "seeding", "leaving", "stale" or "stale here".
+    std::string name, state, message;
+    std::optional<uint64_t> lag_ms;
+
+    void Visit(auto& v) { v("name", name), v("state", state), v("message", message), v("lagMs", lag_ms); }
+    friend bool operator==(const Table&, const Table&) = default;
+  };
+
   struct Site {
     std::string name, address, cluster_id;
     // "replicating", "comparing", "seeding", "lists differ", "unreachable", "refused" or "stale".
@@ -18,11 +28,12 @@ struct Sites {
     uint32_t partitions_to_compare = 0, protocol_version = 0;
     bool has_seeded_this = false;
     std::vector<std::string> types, warnings;
+    std::vector<Table> tables = {};
 
     void Visit(auto& v) {
       v("name", name), v("address", address), v("clusterID", cluster_id), v("state", state), v("message", message);
       v("lagMs", lag_ms), v("partitionsToCompare", partitions_to_compare), v("protocolVersion", protocol_version);
-      v("hasSeededThis", has_seeded_this), v("types", types), v("warnings", warnings);
+      v("hasSeededThis", has_seeded_this), v("types", types), v("warnings", warnings), v("tables", tables);
     }
     friend bool operator==(const Site&, const Site&) = default;
   };
@@ -53,5 +64,7 @@ struct SiteOperation {
 
 // "0", "40 ms", "12 s", "2 h" or "unknown", rounded up.
 std::string LagText(std::optional<uint64_t> lag_ms);
+// "replicating, lag 40 ms", and the message.
+std::string ReplicaText(const Sites::Table& table);
 
 }  // namespace dynamo::admin

@@ -13,7 +13,7 @@
 namespace dynamo {
 namespace {
 
-constexpr std::array<std::pair<Permission, std::string_view>, 13> kPermissionNames = {{
+constexpr std::array<std::pair<Permission, std::string_view>, 14> kPermissionNames = {{
     {Permission::kGet, "riak_kv.get"},
     {Permission::kPut, "riak_kv.put"},
     {Permission::kDelete, "riak_kv.delete"},
@@ -27,6 +27,7 @@ constexpr std::array<std::pair<Permission, std::string_view>, 13> kPermissionNam
     {Permission::kReadItems, "dynamodb.read"},
     {Permission::kWriteItems, "dynamodb.write"},
     {Permission::kManageTable, "dynamodb.manage"},
+    {Permission::kReplicateTable, "dynamodb.replicate"},
 }};
 
 std::string DrawBase32(size_t size) {

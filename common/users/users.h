@@ -29,6 +29,7 @@ enum class Permission : uint8_t {
   kReadItems,
   kWriteItems,
   kManageTable,
+  kReplicateTable,
 };
 // "riak_kv.get".
 std::string_view PermissionName(Permission permission);

@@ -26,8 +26,9 @@ class Meter;
 class RateLimits;
 }  // namespace usage
 namespace table {
+class ReplicaHandler;
 class TableHandler;
-}
+}  // namespace table
 
 // All pointers outlive the servers.
 struct ApiEnv {
@@ -49,11 +50,12 @@ struct ApiEnv {
   table::TableHandler* tables = nullptr;           // Needed for the DynamoDB API, with `scope`, `clock` and `redis`.
   std::vector<std::string> dynamodb_origins = {};  // Whose pages may use that API.
   bool volumes_encrypted = false;
-  usage::Meter* meter = nullptr;             // Needed for the DynamoDB API. nullptr: requests are not counted.
-  usage::RateLimits* rate_limits = nullptr;  // Needed with `meter`, as is `scope`.
-  usage::LargeCalls* large_calls = nullptr;  // Likewise.
-  bool enforces_throughput = false;          // Of tables.
-  RecoveryHandler* recovery = nullptr;       // Needed for the DynamoDB API and the admin API.
+  usage::Meter* meter = nullptr;              // Needed for the DynamoDB API. nullptr: requests are not counted.
+  usage::RateLimits* rate_limits = nullptr;   // Needed with `meter`, as is `scope`.
+  usage::LargeCalls* large_calls = nullptr;   // Likewise.
+  bool enforces_throughput = false;           // Of tables.
+  RecoveryHandler* recovery = nullptr;        // Needed for the DynamoDB API and the admin API.
+  table::ReplicaHandler* replicas = nullptr;  // Needed for the DynamoDB API.
 };
 
 }  // namespace dynamo

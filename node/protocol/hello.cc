@@ -14,6 +14,12 @@ bool HasCrdts(const Topology& topology) {
 
 bool HasRedisKeys(const Topology& topology) { return topology.types.contains(std::string(redis::kBucketType)); }
 
+bool HasSharedTables(const Topology& topology) {
+  const auto sharing = topology.sites.types.find(kTablesType);
+  return sharing != topology.sites.types.end() &&
+         !(sharing->second.listed.empty() && sharing->second.removed.empty()) && HasTables(topology);
+}
+
 bool HasTables(const Topology& topology) {
   const BucketType* type = topology.FindType(kTablesType);
   return type != nullptr && type->consistent();

@@ -2,6 +2,6 @@
 
 namespace dynamo {
 
-constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 12};
+constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 13};
 
 }  // namespace dynamo

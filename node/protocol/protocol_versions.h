@@ -35,14 +35,17 @@ inline constexpr uint8_t kRelease012Version = 3;
 inline constexpr uint8_t kRelease020Version = 9;
 // Release 0.3.0 and later ones read format 9 of the topology, answer TypeCheck, GroupSteps and the messages of
 // journal.proto, read the cursors and the tables' revisions in a fence and the receipts that a step carries, run a
-// transaction as one call, and stamp, seal and copy changes. No release has version 10 or 11 as its newest.
-inline constexpr uint8_t kRelease030Version = 12;
+// transaction as one call, stamp, seal and copy changes, and have global tables. No release has one of the versions 10
+// to 12 as its newest.
+inline constexpr uint8_t kRelease030Version = 13;
 
 // Whether the topology has a bucket type that needs one of these versions.
 bool HasCrdts(const Topology& topology);
 bool HasRedisKeys(const Topology& topology);
 // An ordinary bucket type of that name does not count.
 bool HasTables(const Topology& topology);
+// The site may have global tables, or may have had some.
+bool HasSharedTables(const Topology& topology);
 
 // kUnsupported: they have none in common.
 Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers);

@@ -385,6 +385,7 @@ SiteHandler& NodeService::sites() { return state_->contacts; }
 AdminHandler& NodeService::admin() { return state_->admin; }
 
 RecoveryHandler& NodeService::recovery(ShardIndex shard) { return *state_->recoveries[shard]; }
+table::ReplicaHandler& NodeService::replicas(ShardIndex shard) { return state_->shards[shard]->global().handler(); }
 
 BackupHandler& NodeService::backups() { return state_->backups; }
 

@@ -23,8 +23,9 @@ namespace dynamo {
 class RecoveryHandler;
 class Shard;
 namespace table {
+class ReplicaHandler;
 class TableHandler;
-}
+}  // namespace table
 
 class NodeService {
  public:
@@ -43,6 +44,7 @@ class NodeService {
   RedisHandler& redis_requests(ShardIndex shard);
   ListingHandler& listings(ShardIndex shard);
   table::TableHandler& tables(ShardIndex shard);
+  table::ReplicaHandler& replicas(ShardIndex shard);
   RecoveryHandler& recovery(ShardIndex shard);
   // nullptr without MembershipConfig::redis_address.
   SlotMapSource slot_map(ShardIndex shard);

@@ -35,5 +35,7 @@ dynamo_program_test(chaos_restored_bank chaos NEEDS dynamo-chaos dynamoctl PROPE
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/restored_bank.py" "${PROJECT_BINARY_DIR}/bin")
 dynamo_program_test(chaos_sites chaos NEEDS dynamoctl PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/sites/chaos.py" "${PROJECT_BINARY_DIR}/bin" --seconds 45)
+dynamo_program_test(chaos_global_tables chaos NEEDS dynamoctl PROPERTIES RUN_SERIAL ON
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/sites/tables.py" "${PROJECT_BINARY_DIR}/bin" --seconds 90)
 dynamo_program_test(guards_of_sites chaos NEEDS dynamoctl
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/sites/guards.py" "${PROJECT_BINARY_DIR}/bin")

@@ -35,6 +35,8 @@ OF_RECOVERY = {
     "UpdateContinuousBackups", "DescribeContinuousBackups", "RestoreTableToPointInTime", "RestoreTableFromBackup", "CreateBackup",
     "DescribeBackup", "ListBackups", "DeleteBackup",
 }  # fmt: skip
+# Parameters of UpdateTable that Dynoxide lacks; dynamodb_replicas.py sends them.
+OF_REPLICAS = {"ReplicaUpdates", "MultiRegionConsistency"}
 ELEMENT, ENTRY = "[]", "any"
 Path = tuple[str, ...]
 
@@ -72,9 +74,9 @@ def faults_of(operation: Any, generated: list[Any], node: TableClient) -> Iterat
             yield f"{name} is refused" if refused else f"{name} is neither generated nor refused by name"
         return
     for path, kind in parameters(operation.input_shape):
-        if path[0] in NOT_OFFERED.get(name, ()) and len(path) > 1:
+        if (path[0] in NOT_OFFERED.get(name, ()) and len(path) > 1) or (path[0] in OF_REPLICAS and len(path) > 2):
             continue
-        if generated and not any(has(request, path) for request in generated):
+        if generated and path[0] not in OF_REPLICAS and not any(has(request, path) for request in generated):
             yield f"the generator lacks {name} {'.'.join(path)}"
         if kind == "AttributeValue":  # The node reads values only after the other parameters are valid.
             continue

@@ -9,82 +9,47 @@ Needs micromamba, which installs OpenTofu and AWS's provider from conda-forge in
 from __future__ import annotations
 
 import json
-import os
 import pathlib
-import shutil
-import subprocess
 import sys
 import tempfile
 import time
 import unittest
 from typing import Any
 
-from harness.clients import Client, NotInstalled, install_all, shell
+from harness.aws_tools import apply_definitions, aws_dynamodb
 from harness.dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, attribute_definitions, key_schema, stream_of, table_with
-from harness.dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, signing_client, user
+from harness.dynamodb_libraries import make_botocore_importable, require_signatures, signing_client, user
 from harness.nodes import Cluster, wait_until
 
 ADDRESSES = [f"127.0.122.{number}" for number in range(1, 4)]
 ENDPOINT = f"http://{ADDRESSES[0]}:{DYNAMODB_PORT}"
-TOFU, PROVIDER = "1.11.5", "6.46.0"
 INVALID, DENIED = "ValidationException", "AccessDeniedException"
 OFF = {"PointInTimeRecoveryStatus": "DISABLED"}
 
-DEFINITIONS = f"""
-terraform {{
-  required_providers {{
-    aws = {{ source = "registry.terraform.io/hashicorp/aws" }}
-  }}
-}}
-provider "aws" {{
-  skip_credentials_validation = true
-  skip_metadata_api_check     = true
-  skip_requesting_account_id  = true
-  endpoints {{
-    dynamodb = "{ENDPOINT}"
-  }}
-}}
-resource "aws_dynamodb_table" "orders" {{
+DEFINITIONS = """
+resource "aws_dynamodb_table" "orders" {
   name         = "planned"
   billing_mode = "PAY_PER_REQUEST"
   hash_key     = "p"
-  attribute {{
+  attribute {
     name = "p"
     type = "S"
-  }}
-  point_in_time_recovery {{
+  }
+  point_in_time_recovery {
     enabled = true
-  }}
-}}
-resource "aws_dynamodb_table" "copy" {{
+  }
+}
+resource "aws_dynamodb_table" "copy" {
   name                   = "planned-copy"
   billing_mode           = "PAY_PER_REQUEST"
   restore_source_name    = aws_dynamodb_table.orders.name
   restore_to_latest_time = true
-  point_in_time_recovery {{
+  point_in_time_recovery {
     enabled                 = true
     recovery_period_in_days = 7
-  }}
-}}
+  }
+}
 """
-
-
-def make_tofu(folder: pathlib.Path) -> None:
-    if not shutil.which("micromamba"):
-        raise NotInstalled("OpenTofu comes from conda-forge: put micromamba into PATH")
-    shell("micromamba", "create", "--yes", "--prefix", folder / "env", "--override-channels", "--channel", "conda-forge",
-          f"opentofu={TOFU}", f"terraform-provider-aws={PROVIDER}")  # fmt: skip
-
-
-def run_tool(*command: str | pathlib.Path, home: str) -> str:
-    """The tool gets none of the caller's settings for AWS."""
-    environment = {name: value for name, value in os.environ.items() if not name.upper().startswith(("AWS_", "TF_")) and "PROXY" not in name.upper()}
-    environment |= {"AWS_ENDPOINT_URL": ENDPOINT, "AWS_ACCESS_KEY_ID": "app", "AWS_SECRET_ACCESS_KEY": SECRET, "AWS_DEFAULT_REGION": "us-west-2",
-                    "AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
-                    "TF_CLI_CONFIG_FILE": os.devnull, "CHECKPOINT_DISABLE": "1"}  # fmt: skip
-    done = subprocess.run(command, cwd=home, env=environment, capture_output=True, text=True, timeout=600)
-    assert done.returncode == 0, f"{command} exited with {done.returncode}:\n{done.stdout}{done.stderr}"
-    return done.stdout
 
 
 def items(version: str, count: int = 40) -> list[Json]:
@@ -344,17 +309,13 @@ class Recovery(unittest.TestCase):
             self.assertEqual(signing_client(ADDRESSES[0], name).send("DeleteBackup", {"BackupArn": own}).get("error"), error, name)
 
     def test_the_next_plan_of_opentofu_is_empty(self) -> None:
-        client = Client("conda-forge opentofu", f"opentofu-{TOFU}-{PROVIDER}", [], make_tofu, lambda *_: [])
-        installed = install_all([client])[client.name] / "env"
         with tempfile.TemporaryDirectory() as home:
-            (pathlib.Path(home) / "main.tf").write_text(DEFINITIONS)
-            for command in (("init", f"-plugin-dir={installed / 'plugins'}"), ("apply", "-auto-approve"), ("plan", "-detailed-exitcode")):
-                run_tool(installed / "bin" / "tofu", *command, "-no-color", "-input=false", home=home)
+            apply_definitions(DEFINITIONS, ENDPOINT, home)
         self.assertEqual([self.window(TableName=table).get("RecoveryPeriodInDays") for table in ("planned", "planned-copy")], [35, 7])
 
     def test_the_examples_of_the_aws_cli_work(self) -> None:
         def aws(command: str) -> Any:
-            return json.loads(run_tool("aws", "--endpoint-url", ENDPOINT, "--output", "json", "dynamodb", *command.split(), home=self.folder))
+            return aws_dynamodb(command.split(), ENDPOINT, self.folder)
 
         units = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}
         self.node.call("CreateTable", **table_with("MusicCollection", p="S") | {"BillingMode": "PROVISIONED", "ProvisionedThroughput": units})

@@ -31,8 +31,7 @@ _REPLICA = {"RegionName": "eu-west-1"}
 # Parameters that the store refuses by name, whatever they hold.
 NOT_OFFERED: dict[str, Json] = {
     "CreateTable": {"ResourcePolicy": "{}", "GlobalTableSourceArn": "other", "VectorIndexes": [{"IndexName": "vectors"}]},
-    "UpdateTable": {"ReplicaUpdates": [{"Create": _REPLICA}], "MultiRegionConsistency": "STRONG",
-                    "GlobalTableWitnessUpdates": [{"Create": _REPLICA}], "DisassociationProtectionEnabled": True,
+    "UpdateTable": {"GlobalTableWitnessUpdates": [{"Create": _REPLICA}], "DisassociationProtectionEnabled": True,
                     "VectorIndexUpdates": [{"Delete": {"IndexName": "vectors"}}]},
 }  # fmt: skip
 for _parameters in NOT_OFFERED.values():

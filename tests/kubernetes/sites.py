@@ -1,4 +1,4 @@
-"""Two DynamoClusters that know only each other's Service NAME-sites: seeding, a cut, a drain, and the removal of one."""
+"""Two DynamoClusters that know only each other's Service NAME-sites: seeding, a global table, a cut, a drain, and the removal of one."""
 
 from __future__ import annotations
 
@@ -8,14 +8,33 @@ import tempfile
 
 import clusters
 from kubernetes import HERE, Failed, Kubernetes, run, wait_for
+from tables import CONFIG, run_program
 
 NAMES = ("eu", "us")
 KEYS = 10
+PROGRAM = """
+import time, boto3
+eu, us = (boto3.client("dynamodb", site, endpoint_url=f"http://{site}:8000", aws_access_key_id="none", aws_secret_access_key="none")
+          for site in ("eu", "us"))
+def await_item(site, name):
+    while "Item" not in site.get_item(TableName="orders", Key={"id": {"S": name}}):
+        time.sleep(0.1)
+eu.create_table(TableName="orders", BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+                AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}])
+eu.put_item(TableName="orders", Item={"id": {"S": "of-eu"}})
+eu.update_table(TableName="orders", ReplicaUpdates=[{"Create": {"RegionName": "us"}}])
+eu.get_waiter("table_exists").wait(TableName="orders", WaiterConfig={"Delay": 1, "MaxAttempts": 120})
+await_item(us, "of-eu")
+us.put_item(TableName="orders", Item={"id": {"S": "of-us"}})
+await_item(eu, "of-us")
+print("both have both")
+"""
 
 
 def create(kube: Kubernetes, name: str, **more: str) -> None:
     peers = {peer: f"{peer}-sites.{kube.namespace}.svc:8100" for peer in NAMES}
-    kube.apply(clusters.cluster(name, sites={"name": name, "tlsSecret": f"{name}-site", "peers": peers, "types": {"siblings": NAMES}, **more}))
+    sites = {"name": name, "tlsSecret": f"{name}-site", "peers": peers, "types": dict.fromkeys(("siblings", "tables"), NAMES), **more}
+    kube.apply(clusters.cluster(name, sites=sites, config=CONFIG))
     clusters.wait_until_ready(kube, name, 300)
 
 
@@ -55,6 +74,12 @@ def seed(kube: Kubernetes) -> str:
     return f"us is Ready with all of eu's keys; lag {kube.get('dyn', 'eu')['status']['sites']['lag']}"
 
 
+def share_table(kube: Kubernetes) -> str:
+    if (printed := run_program(kube, "global-table", PROGRAM)) != "both have both":
+        raise Failed(f"the pod printed {printed}")
+    return kube.ctl("eu-a-0", "table", "describe", "orders").strip().splitlines()[-1]
+
+
 def cut(kube: Kubernetes) -> str:
     on_all_machines("add table inet cut { chain out { type filter hook prerouting priority -300; tcp dport 8100 drop; }; }")
     try:
@@ -82,10 +107,11 @@ def switch(kube: Kubernetes) -> str:
     change(kube, "us", removed=["eu"])
     await_replicating(kube, "us", "NotAskedFor")
     clusters.wait_until_ready(kube, "us", 60)
+    wait_for("the table of us to be local", 60, lambda: "Site" not in kube.ctl("us-a-0", "table", "describe", "orders"))
     return f"eu is Drained after {took:.1f} s and deleted; us has every write, and has removed eu"
 
 
-STEPS = [("sites: seed", seed), ("sites: cut", cut), ("sites: switch", switch)]
+STEPS = [("sites: seed", seed), ("sites: table", share_table), ("sites: cut", cut), ("sites: switch", switch)]
 
 
 def setup(kube: Kubernetes) -> None:

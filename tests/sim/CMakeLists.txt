@@ -13,8 +13,10 @@ find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 get_target_property(service_sources dynamo_service SOURCES)
 list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc" "${PROJECT_SOURCE_DIR}/node/core/redis/key_value.cc")
 file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")
-list(APPEND service_sources ${consistent_sources} "${PROJECT_SOURCE_DIR}/node/core/table/procedures.cc"
-  "${PROJECT_SOURCE_DIR}/node/core/table/fence.cc" "${PROJECT_SOURCE_DIR}/node/core/table/seals.cc"
+foreach(part IN ITEMS exchange fence item_writer own_replica procedures replica_record replication seals)
+  list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/table/${part}.cc")
+endforeach()
+list(APPEND service_sources ${consistent_sources}
   "${PROJECT_SOURCE_DIR}/node/protocol/log_files.cc" "${PROJECT_SOURCE_DIR}/node/protocol/log_spans.cc"
   "${PROJECT_SOURCE_DIR}/node/core/topology/site_change.cc")
 foreach(part IN ITEMS redis_batch commands/redis_copy_commands redis_requests redis_session)
@@ -122,6 +124,8 @@ dynamo_program_test(sim_seeds_tables sim PROPERTIES PROCESSORS 2
 
 dynamo_program_test(sim_seeds_sites sim PROPERTIES PROCESSORS 2
   COMMAND simulate --seeds 1..2000 --every ${every_with_sites} --jobs 2 --only sites=several)
+dynamo_program_test(sim_seeds_replicas sim PROPERTIES PROCESSORS 2
+  COMMAND simulate --seeds 1..1000 --every ${every_with_sites} --jobs 2 --only sites=several --only tables=always)
 
 # What failed once does not fail again. And tests that cannot fail prove nothing: each
 # planted bug has to be found. Sanitizers would add nothing but time to either.
@@ -146,6 +150,8 @@ if(NOT DYNAMO_SANITIZE)
   dynamo_program_test(sim_short_finds_no-fetch sim-short
     COMMAND simulate_bugs --seeds 1..100 --only consistent=storm --plant no-fetch --expect-violation)
   dynamo_program_test(sim_short_sites sim-short COMMAND simulate_bugs --seeds 1..40 --only sites=several)
+  dynamo_program_test(sim_short_replicas sim-short
+    COMMAND simulate_bugs --seeds 1..20 --only sites=several --only tables=always)
   # The next seeds, as many as CI has time for.
   dynamo_program_test(sim_short_seeds sim-short NEEDS simulate_bugs PROPERTIES PROCESSORS 2
     COMMAND simulate_bugs --seeds 51..150 --jobs 2)

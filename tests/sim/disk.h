@@ -117,6 +117,8 @@ class SimDisk {
   void SwapContents(SimDisk& other);
   // Acknowledged writes may be missing: the disk was wiped or restored from a snapshot.
   bool lost() const { return contents_.lost; }
+  // All disks of the cluster are of one moment, so the node goes on with this one.
+  void AcceptLoss() { contents_.lost = false; }
   // Flips a bit of a stored object, on stable storage and in memory; false: there is no object. Some of these
   // flips fail the engine's checksum, others only that of the object.
   bool SpoilOne();

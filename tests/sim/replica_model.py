@@ -33,6 +33,7 @@ RULES = (
     "lists-are-equal", "walk-after-new-list", "seeded-before-serving", "only-seeded-walk",
     "leaver-refuses-writes", "leaver-awaits-locks", "leaver-awaits-marks",
     "needed-makes-stale", "witness-makes-stale", "lives-differ", "witness-is-the-read", "loss-makes-stale", "walk-awaits-all",
+    "proof-awaits-outbox",
 )  # fmt: skip
 KEYS, VALUES, SITES_MAX, TICK = 3, 3, 5, 1000  # A tick is in microseconds.
 SEEDS_FOR_AN_OMISSION = 100_000
@@ -93,7 +94,9 @@ class Mark(NamedTuple):
     members: Members
     through: int  # The version up to which the sender's outbox has arrived, since the walk began.
     proved: int  # The version up to which nothing is missing.
-    walk: int | None  # The next key.
+    walk: int | None  # The next key among the graves, or KEYS plus the next key among the items.
+    whole_at: int  # The version at the end of the walk.
+    has_all_own: bool  # The sender had no writes of its own when the walk began.
 
 
 class Batch(NamedTuple):
@@ -130,6 +133,7 @@ class State:
     lives: list[int] = dataclasses.field(default_factory=lambda: [0])  # By version.
     outbox: list[tuple[int, int]] = dataclasses.field(default_factory=list)  # Versions and keys.
     floor: int = 0
+    last_own: int = 0  # The version of the last write of this site.
     marks: dict[int, Mark] = dataclasses.field(default_factory=dict)
     cursors: dict[int, Mark] = dataclasses.field(default_factory=dict)  # What each receiver has last answered.
     needed: dict[int, int] = dataclasses.field(default_factory=dict)
@@ -184,7 +188,7 @@ class Replica:
             return max(time, state.entries[key].time + 1) if self.has("stamp-above-item") else time
         return max(time, state.purged + 1) if self.has("stamp-above-purged") else time
 
-    def store(self, key: int, entry: Entry, planned_from: Entry | None = None, is_sent: bool = True) -> None:
+    def store(self, key: int, entry: Entry, planned_from: Entry | None = None, is_sent: bool = True, is_own: bool = True) -> None:
         state, version = self.state, self.change()
         old, new = value_of(planned_from or state.entries.get(key, ABSENT)), value_of(entry)
         if old != new:
@@ -202,8 +206,9 @@ class Replica:
             state.graves[key] = version
         if is_sent:
             state.outbox.append((version, key))
+            state.last_own = version if is_own else state.last_own
         if len(state.outbox) > self.model.limit and self.has("backlog-is-limited"):
-            self.trim(version)
+            self.trim(state.outbox[len(state.outbox) // 2][0])
         assert len(state.outbox) <= self.model.limit, "a disk fills"
 
     def trim(self, floor: int) -> None:
@@ -274,8 +279,8 @@ class Replica:
         state = self.state
         if not state.is_leaving or state.is_stale or state.members != self.listed or (state.locks and self.has("leaver-awaits-locks")):
             return False
-        last = max([state.floor, *(version for version, _ in state.outbox)])
-        return all(other in state.cursors and state.cursors[other].proved >= last for other in self.others()) or not self.has("leaver-awaits-marks")
+        proofs = [state.cursors[other].proved if other in state.cursors else NEVER for other in self.others()]
+        return all(proof >= state.last_own for proof in proofs) or not self.has("leaver-awaits-marks")
 
     # ---- Batches
 
@@ -294,6 +299,8 @@ class Replica:
         state = self.former if not self.has("read-is-linearizable") and self.former.members.added and self.model.chance(0.1) else self.state
         some, version = self.model.some, state.version()
         through, proved, walk = (known.through, known.proved, known.walk) if known else (version, NEVER, 0)
+        whole_at = known.whole_at if known else 0
+        has_all_own = known.has_all_own if known and through >= state.floor else bool(state.sources) and not state.last_own
         if through < state.floor:
             through, proved, walk = (version, proved, 0) if self.has("walk-after-overflow") else (state.floor, state.floor, walk)
         elif known and known.members != state.members and self.has("walk-after-new-list"):
@@ -308,17 +315,18 @@ class Replica:
             keys = [key for _, key in taken]
             through = max(through, version) if taken == waiting else taken[-1][0]
         if may_walk and walk is not None:
-            page = some(list(range(walk, KEYS)))
-            keys += [key for key in page if key not in state.graves or self.has("walk-has-graves")]
-            walk = page[-1] + 1 if page[-1] + 1 < KEYS else None
-        is_whole |= walk is None
+            of_graves = walk < KEYS
+            page = some(list(range(walk % KEYS, KEYS)))
+            keys += [key for key in page if (key in state.graves) == of_graves and (not of_graves or self.has("walk-has-graves"))]
+            walk, whole_at = (walk + len(page), whole_at) if walk + len(page) < 2 * KEYS else (None, version)
+        is_whole |= walk is None and (through >= whole_at or not self.has("proof-awaits-outbox"))
         if is_whole or (proved != NEVER and not self.has("proof-awaits-walk")):
             proved = through
 
         seen = version if self.has("witness-is-the-read") else min(through, version)
-        mark = Mark(Witness(state.lives[seen], seen), state.members, through, proved, walk)
+        mark = Mark(Witness(state.lives[seen], seen), state.members, through, proved, walk, whole_at, has_all_own)
         entries = {key: state.entries[key] for key in keys if key in state.entries}
-        complete_at = self.model.now if through >= version and (is_whole or not self.has("lag-awaits-walk")) else None
+        complete_at = self.model.now if through >= state.last_own and (is_whole or has_all_own or not self.has("lag-awaits-walk")) else None
         return Batch(self.number, known, mark, entries, state.marks.get(receiver), state.needed.get(receiver, NEVER), state.purged, complete_at)
 
     def wins(self, key: int, entry: Entry) -> bool:
@@ -346,7 +354,7 @@ class Replica:
             for key, entry in batch.entries.items():
                 if self.wins(key, entry):
                     planned_from = None if self.has("arrival-is-a-change") else entry
-                    self.store(key, entry, planned_from, is_sent=entry.is_grave and self.has("graves-are-passed-on"))
+                    self.store(key, entry, planned_from, is_sent=entry.is_grave and self.has("graves-are-passed-on"), is_own=False)
             self.state.marks[batch.sender] = batch.mark
             if self.has("purged-stamp-travels"):
                 self.state.purged = max(self.state.purged, batch.purged)
@@ -632,7 +640,7 @@ class Model:
     def come_to_rest(self) -> list[Replica]:
         """Returns the replicas that remain."""
         self.cut_until = {}
-        for _ in range(14):
+        for _ in range(18):
             for replica in self.running():
                 replica.is_gone |= replica.state.is_stale
             gone = frozenset(number for number, each in self.replicas.items() if each.is_gone)

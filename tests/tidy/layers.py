@@ -49,7 +49,7 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "node/service": ("node/service",) + _ENV,  # node_service.cc connects the directories.
     **_rows("node/service", _ENV, "background membership", "topology", "base", "records", "journal", "replica",
             "antientropy handoff listing quorum", "consistent", "reap", "sites values/forward", "values/crdt values/object values/table",
-            "values/redis", "values", "backup transfer", "recovery shard", "admin"),
+            "values/redis", "values", "backup global transfer", "recovery shard", "admin"),
     "node/adapter": _ADAPTER_USES,
     **_rows("node/adapter", _ADAPTER_USES, "loop", "backup host tcp", "rocksdb"),
     "node/api": ("node/api/net",) + _API_USES,

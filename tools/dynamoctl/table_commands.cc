@@ -27,7 +27,18 @@ std::string KeySchemaText(const boost::json::value& described) {
   return text;
 }
 
-void PrintDescription(std::ostream& out, const boost::json::value& answer) {
+// With the lag toward it, if the sites report one.
+std::string ReplicaText(const boost::json::value& replica, const std::string& table, const admin::Sites& all) {
+  const std::string name = TextAt(replica, "RegionName");
+  std::string text = name + ", " + TextAt(replica, "ReplicaStatus");
+  const auto site = std::ranges::find(all.sites, name, &admin::Sites::Site::name);
+  if (site == all.sites.end()) return text;
+  const auto there = std::ranges::find(site->tables, table, &admin::Sites::Table::name);
+  return there == site->tables.end() ? text : text + ": " + admin::ReplicaText(*there);
+}
+
+void PrintDescription(const Settings& settings, const boost::json::value& answer) {
+  std::ostream& out = *settings.out;
   const boost::json::value &table = answer.at("table"), &ttl = answer.at("timeToLive");
   out << fmt::format("Table  {}, {}\nKey    {}\n", TextAt(table, "TableName"), TextAt(table, "TableStatus"),
                      KeySchemaText(table));
@@ -48,6 +59,11 @@ void PrintDescription(std::ostream& out, const boost::json::value& answer) {
                          global ? "global, " + TextAt(index, "IndexStatus") : "local", KeySchemaText(index));
     }
   }
+  if (const boost::json::value* replicas = table.as_object().if_contains("Replicas")) {
+    const admin::Sites sites = admin::Client(settings.admin).GetSites().value_or(admin::Sites());
+    for (const boost::json::value& replica : replicas->as_array())
+      out << fmt::format("Site   {}\n", ReplicaText(replica, TextAt(table, "TableName"), sites));
+  }
   for (const boost::json::value& task : answer.at("tasks").as_array()) {
     out << fmt::format("Task   {}: {} % done\n", Trimmed(TextAt(task, "kind") + ' ' + TextAt(task, "index")),
                        task.at("percent").to_number<int>());
@@ -62,7 +78,7 @@ Status ShowTables(const Settings& settings, const std::string& name) {
     const boost::json::value answer = boost::json::parse(*text);
     if (settings.json()) return PrintJson(settings, answer);
     if (!name.empty()) {
-      PrintDescription(*settings.out, answer);
+      PrintDescription(settings, answer);
       return {};
     }
     for (const boost::json::value& table : answer.at("tables").as_array())
@@ -87,7 +103,7 @@ void AddTableCommands(CLI::App& app, const Settings* settings, Chosen* chosen) {
   const auto name = std::make_shared<std::string>();
   const auto show = [=] { *chosen = [=] { return ShowTables(*settings, *name); }; };
   table->add_subcommand("list", "List the names of all tables")->callback(show);
-  RefuseEmpty(table->add_subcommand("describe", "Show a table's keys, indexes and running tasks")
+  RefuseEmpty(table->add_subcommand("describe", "Show a table's keys, indexes, replicas and running tasks")
                   ->callback(show)
                   ->add_option("TABLE", *name, "Name of the table")
                   ->required());

@@ -234,7 +234,7 @@ spec:
                     name: {type: string, maxLength: 32, pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", description: "Name of this site, as in its certificate."}
                     tlsSecret: {type: string, minLength: 1, maxLength: 253, default: sites, description: "Secret with tls.crt, tls.key and ca.crt of this site."}
                     peers: {type: object, maxProperties: 32, additionalProperties: {type: string, maxLength: 1024}, description: "Address of each other site's Service CLUSTER-sites, as HOST:PORT, by the name of the site."}
-                    types: {type: object, maxProperties: 256, additionalProperties: {type: array, maxItems: 32, items: {type: string, maxLength: 32}}, description: "All sites that share a bucket type, this one included, by the name of the type. Each of them needs the same list."}
+                    types: {type: object, maxProperties: 256, additionalProperties: {type: array, maxItems: 32, items: {type: string, maxLength: 32}}, description: "All sites that share a bucket type, this one included, by the name of the type. Each of them needs the same list. The list of the type tables names the sites that may have replicas of global tables."}
                     like: {type: string, maxLength: 32, description: "The peer whose ring a new cluster copies. All sites but the first need it at their creation; later it has no effect."}
                     drained: {type: boolean, description: "If true, the site refuses writes to shared types, and false admits them again. Without the field, the operator changes neither."}
                     removed: {type: array, maxItems: 256, items: {type: string, maxLength: 300}, description: "Sites that are removed for good, as SITE or as SITE/TYPE."}

@@ -72,7 +72,7 @@ spec:
                       - {rule: "size(dyn(self)) == 1 + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0)", message: "a field is unknown or has no value; the fields are permissions, type and bucket"}
                       - {rule: "!has(self.bucket) || has(self.type)", message: a bucket needs its type}
                     properties:
-                      permissions: {type: array, minItems: 1, maxItems: 20, items: {type: string, enum: [riak_kv.get, riak_kv.put, riak_kv.delete, riak_kv.list_keys, riak_kv.list_buckets, riak_kv.get_preflist, riak_core.get_bucket, riak_core.set_bucket, riak_core.get_bucket_type, riak_core.set_bucket_type, dynamodb.read, dynamodb.write, dynamodb.manage]}, description: "Such as riak_kv.get, riak_kv.put and riak_kv.delete."}
+                      permissions: {type: array, minItems: 1, maxItems: 20, items: {type: string, enum: [riak_kv.get, riak_kv.put, riak_kv.delete, riak_kv.list_keys, riak_kv.list_buckets, riak_kv.get_preflist, riak_core.get_bucket, riak_core.set_bucket, riak_core.get_bucket_type, riak_core.set_bucket_type, dynamodb.read, dynamodb.write, dynamodb.manage, dynamodb.replicate]}, description: "Such as riak_kv.get, riak_kv.put and riak_kv.delete."}
                       type: {type: string, minLength: 1, maxLength: 1000, description: "Bucket type. If not set, the grant holds everywhere."}
                       bucket: {type: string, minLength: 1, maxLength: 10000, description: "Bucket. If not set, the grant holds for all buckets of the type."}
                 limits:

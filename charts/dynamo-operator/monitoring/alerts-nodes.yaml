@@ -78,6 +78,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Syncs of the write-ahead log of {{ $labels.namespace }}/{{ $labels.pod }} take {{ $value | humanizeDuration }}'
+      - alert: DynamoReplicaStale
+        expr: max by (namespace, cluster) (dynamo_table_stale_replicas) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A global table of {{ $labels.namespace }}/{{ $labels.cluster }} is stale, and refuses its clients'
       - alert: DynamoSiteLagging
         expr: min by (namespace, cluster, site) (dynamo_site_lag_seconds) > 300
         for: 5m

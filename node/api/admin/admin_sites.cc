@@ -6,6 +6,20 @@
 #include "common/base/text.h"
 
 namespace dynamo {
+namespace {
+
+std::optional<uint64_t> MillisecondsOfLag(std::optional<Duration> lag) {
+  if (!lag) return std::nullopt;
+  return std::chrono::ceil<std::chrono::milliseconds>(*lag).count();
+}
+
+admin::Sites::Table ToAdminTable(const SiteStatus::Table& table) {
+  constexpr std::array kStates = {"stale here", "stale", "leaving", "seeding", "comparing", "replicating"};
+  return {table.name, kStates.at(static_cast<size_t>(table.state)), ReplaceInvalidUtf8(table.why),
+          MillisecondsOfLag(table.lag)};
+}
+
+}  // namespace
 
 std::optional<ChangeSites::Kind> KindOfSiteOperation(std::string_view type) {
   constexpr std::array<std::string_view, 5> kTypes = {"add-site", "share-bucket-type", "remove-site", "drain-site",
@@ -35,11 +49,12 @@ admin::Sites ToAdmin(const Topology& topology, const std::vector<SiteStatus>& st
     site.cluster_id = other.cluster ? ToString(other.cluster) : "";
     site.state = kStates.at(static_cast<size_t>(status->state));
     site.message = ReplaceInvalidUtf8(status->why);
-    if (status->lag) site.lag_ms = std::chrono::ceil<std::chrono::milliseconds>(*status->lag).count();
+    site.lag_ms = MillisecondsOfLag(status->lag);
     site.partitions_to_compare = status->gaps;
     site.protocol_version = status->protocol_version;
     site.has_seeded_this = status->has_seeded_this;
     site.warnings = status->warnings;
+    std::ranges::transform(status->tables, std::back_inserter(site.tables), ToAdminTable);
     for (const auto& [type, sharing] : sites.types) {
       if (sharing.listed.contains(name)) site.types.push_back(type);
       if (sharing.removed.contains(name)) out.removed.push_back(std::string(name).append("/").append(type));

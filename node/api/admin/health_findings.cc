@@ -257,6 +257,21 @@ class HealthCheck {
     return {"`dynamoctl site status` shows the progress.", "docs/sites.md#the-lag"};
   }
 
+  void CheckReplica(const std::string& site, const admin::Sites::Table& table, std::set<std::string>* stale_here) {
+    const Remedy renew{"The replica has lost changes. Delete it, and add it again from another site.",
+                       "docs/global-tables.md#a-stale-replica"};
+    if (table.state == "stale here" && stale_here->insert(table.name).second)
+      Add("replica-stale", kGrave, fmt::format("Table {} is stale here, and refuses all clients", table.name), renew);
+    if (table.state == "stale")
+      Add("replica-stale", kWarning, fmt::format("Table {} is stale at site {}", table.name, site), renew);
+    if (table.state == "leaving") {
+      Add("replica-leaves", kNote,
+          fmt::format("Table {}: the replica here or at site {} is being deleted", table.name, site),
+          {"A replica is deleted once all other replicas have its writes, so each of their sites must be reachable.",
+           "docs/global-tables.md#delete-a-replica"});
+    }
+  }
+
   void CheckSites() {
     constexpr uint64_t kLateMs = 60'000;
     const admin::Sites& all = cluster_->sites;
@@ -268,11 +283,13 @@ class HealthCheck {
       Add("site-drained", kWarning, fmt::format("Site {} is drained: shared types refuse writes", all.name),
           {"`dynamoctl site resume` admits the writes again.", "docs/sites.md#a-planned-switch"});
     }
+    std::set<std::string> stale_here;
     for (const admin::Sites::Site& site : all.sites) {
       for (const std::string& warning : site.warnings) {
         Add("site-differs", kWarning, fmt::format("Site {}: {}", site.name, warning),
             {"Compare `dynamoctl site status` at both sites.", "docs/sites.md#set-up-two-regions"});
       }
+      for (const admin::Sites::Table& table : site.tables) CheckReplica(site.name, table, &stale_here);
       const bool flows = site.state == "replicating" || site.state == "comparing";
       if (flows && site.lag_ms <= kLateMs) continue;
       Add("site-lags", site.state == "seeding" ? kNote : kWarning,

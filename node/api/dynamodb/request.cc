@@ -13,7 +13,7 @@ std::string Request::ArnOf(std::string_view table) const {
 bool Request::MaySee(std::string_view table) const {
   const auto has = [&](Permission permission) { return caller->user->May(permission, {kTablesType, table}); };
   return caller->user == nullptr || has(Permission::kReadItems) || has(Permission::kWriteItems) ||
-         has(Permission::kManageTable);
+         has(Permission::kManageTable) || has(Permission::kReplicateTable);
 }
 
 WallMicros Request::now() const { return env->redis->CorrectedWallTime(); }

@@ -70,7 +70,7 @@ class Request {
   }
   WallMicros now() const;
 
-  // Each of the three permissions lets a user see a table's definition.
+  // Each of the four permissions lets a user see a table's definition.
   bool MaySee(std::string_view table) const;
   // A transaction's condition on an item that it does not change needs either the permission to read or to write.
   Permission PermissionToCheck(std::string_view table) const;

@@ -279,6 +279,20 @@ inline constexpr ShapeMember kOfIndexChange[] = {
 inline constexpr Shape kIndexChange = Structure("GlobalSecondaryIndexUpdate", kOfIndexChange),
                        kIndexChanges = ListOf(kIndexChange);
 
+inline constexpr Shape kRegionName{kString, 1, 255};
+inline constexpr ShapeMember kOfReplicaDeletion[] = {{"RegionName", &kRegionName, kRequired}};
+inline constexpr auto kOfReplica = Joined(kOfReplicaDeletion, {{"KMSMasterKeyId", &kRefused},
+                                                               {"ProvisionedThroughputOverride", &kRefused},
+                                                               {"OnDemandThroughputOverride", &kRefused},
+                                                               {"GlobalSecondaryIndexes", &kRefused},
+                                                               {"TableClassOverride", &kRefused}});
+inline constexpr Shape kReplicaCreation = Structure("CreateReplicationGroupMemberAction", kOfReplica),
+                       kReplicaDeletion = Structure("DeleteReplicationGroupMemberAction", kOfReplicaDeletion);
+inline constexpr ShapeMember kOfReplicaChange[] = {
+    {"Create", &kReplicaCreation}, {"Update", &kRefused}, {"Delete", &kReplicaDeletion}};
+inline constexpr Shape kReplicaChange = Structure("ReplicationGroupUpdate", kOfReplicaChange),
+                       kReplicaChanges = ListOf(kReplicaChange, 1), kConsistency = Choice("EVENTUAL, STRONG");
+
 inline constexpr ShapeMember kOfSettings[] = {{"BillingMode", &kBillingMode},
                                               kThroughputs[0],
                                               kThroughputs[1],
@@ -301,8 +315,8 @@ inline constexpr auto kCreateTable = Joined({{"TableName", &kNewTable, kRequired
 inline constexpr auto kUpdateTable = Joined({{"TableName", &kManagedTable, kRequired},
                                              {"AttributeDefinitions", &kDefinitions},
                                              {"GlobalSecondaryIndexUpdates", &kIndexChanges},
-                                             {"ReplicaUpdates", &kRefused},
-                                             {"MultiRegionConsistency", &kRefused},
+                                             {"ReplicaUpdates", &kReplicaChanges},
+                                             {"MultiRegionConsistency", &kConsistency},
                                              {"GlobalTableWitnessUpdates", &kRefused},
                                              {"DisassociationProtectionEnabled", &kRefused},
                                              {"VectorIndexUpdates", &kRefused}},

@@ -1,6 +1,5 @@
 #include "node/api/dynamodb/table_changes.h"
 
-#include <fmt/chrono.h>
 #include <fmt/ranges.h>
 
 #include <boost/json/serialize.hpp>
@@ -158,10 +157,23 @@ Status ChangeStream(Parameter given, Parameter settings, WallMicros now, table::
   const uint32_t shards = tag ? IntegerIn<uint32_t>(Trimmed(tag.text())).value_or(0) : 1;
   if (shards < 1 || shards > table::Stream::kShardsMax)
     return InvalidValues("The tag dynamo:stream-shards must be a number from 1 to {}", table::Stream::kShardsMax);
-  definition->latest_stream_label =
-      fmt::format("{:%FT%T}.{:03}", fmt::gmtime(static_cast<std::time_t>(now / 1'000'000)), now / 1000 % 1000);
+  definition->latest_stream_label = table::LabelOfStream(now);
   stream = {0, definition->latest_stream_label, view.find("OLD") != view.npos, view.starts_with("NEW"), shards, now};
   return {};
+}
+
+Status CheckReplicaUpdate(Parameter request, bool changes_table) {
+  const auto changes = request["ReplicaUpdates"].elements();
+  if (request["MultiRegionConsistency"].text() == "STRONG")
+    return Invalid("MultiRegionConsistency STRONG is not supported: the replicas of a table are eventually consistent");
+  if (changes.empty()) return InvalidValues("MultiRegionConsistency must be specified together with ReplicaUpdates");
+  if (changes_table)
+    return InvalidValues("Replica modification cannot be combined with other changes of the table in one request");
+  const Parameter change = changes.front();
+  if (!change["Create"] && !change["Delete"])
+    return InvalidValues("There are no actions specified in the Replica Update Action of the request");
+  if (changes.size() == 1 && !(change["Create"] && change["Delete"])) return {};
+  return InvalidValues("Only one replica can be created or deleted in one request");
 }
 
 }  // namespace
@@ -186,7 +198,9 @@ Result<table::Definition> NewDefinition(Parameter request, WallMicros now) {
 Status CheckTableUpdate(Parameter request) {
   const auto changes = request["GlobalSecondaryIndexUpdates"].elements();
   const auto is_given = [request](const ShapeMember& setting) { return static_cast<bool>(request[setting.name]); };
-  if (changes.empty() && std::ranges::none_of(shapes::kOfSettings, is_given))
+  const bool changes_table = !changes.empty() || std::ranges::any_of(shapes::kOfSettings, is_given);
+  if (request["ReplicaUpdates"] || request["MultiRegionConsistency"]) return CheckReplicaUpdate(request, changes_table);
+  if (!changes_table)
     return Invalid(
         "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates or "
         "SSESpecification or ReplicaUpdates is required");

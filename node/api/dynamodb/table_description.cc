@@ -54,8 +54,38 @@ void AddStream(const Request& request, const table::Definition& definition, json
   if (!stream) return;
   if (stream->state != table::State::kDeleting)
     (*out)["StreamSpecification"] = {{"StreamEnabled", true}, {"StreamViewType", ViewTypeOf(*stream)}};
-  if (stream->state != table::State::kActive && definition.state == table::State::kActive)
+  if (stream->state != table::State::kActive && StatusOf(definition) == table::State::kActive)
     (*out)["TableStatus"] = "UPDATING";
+}
+
+json::object ReplicaJson(const table::ListedReplica& replica, const table::Definition& definition) {
+  constexpr const char* kStatuses[] = {"CREATING", "ACTIVE", "DELETING", "REGION_DISABLED"};
+  json::object out{
+      {"RegionName", replica.site},
+      {"ReplicaStatus", kStatuses[static_cast<size_t>(replica.phase)]},
+      {"ReplicaArn", fmt::format("arn:aws:dynamodb:{}:000000000000:table/{}", replica.site, definition.name)}};
+  if (replica.phase == table::ReplicaPhase::kStale)
+    out["ReplicaStatusDescription"] = "The replica is stale, because it has lost changes. Delete it, and add it again.";
+  return out;
+}
+
+// As on AWS, the list lacks the replica that is asked.
+void AddReplicas(const table::Definition& definition, json::object* out) {
+  using enum table::ReplicaPhase;
+  if (!definition.replication) return;
+  json::array replicas;
+  bool changes = false;
+  for (const table::ListedReplica& replica : definition.replication->shared.replicas) {
+    if (replica.id == definition.replication->self) continue;
+    replicas.push_back(ReplicaJson(replica, definition));
+    changes |= replica.phase == kJoining || replica.phase == kLeaving;
+  }
+  (*out)["GlobalTableVersion"] = "2019.11.21";
+  (*out)["Replicas"] = std::move(replicas);
+  if (StatusOf(definition) != table::State::kActive) return;
+  if (changes) (*out)["TableStatus"] = "UPDATING";
+  // That is the only status in which AWS keeps a table, and refuses its requests for good.
+  if (definition.replication->phase() == kStale) (*out)["TableStatus"] = "ARCHIVED";
 }
 
 // `key`: an ARN, an alias or an id.
@@ -78,6 +108,11 @@ void AddRestoreSummary(const Request& request, const table::Definition& definiti
 }
 
 }  // namespace
+
+table::State StatusOf(const table::Definition& definition) {
+  const bool leaves = definition.replication && definition.replication->phase() == table::ReplicaPhase::kLeaving;
+  return leaves ? table::State::kDeleting : definition.state;
+}
 
 std::string UuidOf(uint64_t id) {
   std::string text = ToHex(HashOf("", id));
@@ -120,7 +155,7 @@ json::object DescriptionOf(const Request& request, const table::Definition& defi
   json::object out{{"TableName", definition.name},
                    {"TableId", UuidOf(schema.id)},
                    {"TableArn", arn},
-                   {"TableStatus", StatusText(definition.state)},
+                   {"TableStatus", StatusText(StatusOf(definition))},
                    {"CreationDateTime", definition.created_us / 1'000'000},
                    {"KeySchema", KeySchemaJson(schema.key)},
                    {"AttributeDefinitions", std::move(attributes)},
@@ -129,6 +164,7 @@ json::object DescriptionOf(const Request& request, const table::Definition& defi
                    {"DeletionProtectionEnabled", settings["DeletionProtectionEnabled"].flag()}};
   AddThroughputs(settings, &out);
   AddStream(request, definition, &out);
+  AddReplicas(definition, &out);
   AddRestoreSummary(request, definition, settings["Restore"], &out);
   if (!IsProvisioned(settings)) {
     const auto since =

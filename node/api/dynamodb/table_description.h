@@ -11,6 +11,8 @@ namespace dynamo::dynamodb {
 json::object DescriptionOf(const Request& request, const table::Definition& definition,
                            const table::TablePtr& counted = nullptr);
 json::object TtlDescriptionOf(const table::Definition& definition);
+// The state that clients are shown. A replica that leaves is being deleted.
+table::State StatusOf(const table::Definition& definition);
 std::string UuidOf(uint64_t id);
 // Seconds since 1970, rounded down to a millisecond.
 json::value TimeJson(WallMicros time);

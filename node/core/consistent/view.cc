@@ -8,6 +8,11 @@ const Object& View::Get(size_t key) const {
   return written != writes_.end() ? written->second : objects_->at(name);
 }
 
+std::string_view View::ValueAt(size_t key) const {
+  const Object& object = Get(key);
+  return object.siblings.empty() ? std::string_view() : object.siblings.front().content.value;
+}
+
 void View::Put(size_t key, Content content, std::optional<WallMicros> modified) {
   writes_[names_->at(key)] =
       ObjectOfChange(version_, {{}, /*tombstone=*/false, modified.value_or(now_), std::move(content)});
@@ -17,8 +22,8 @@ void View::PutTombstone(size_t key, std::optional<WallMicros> modified) {
   writes_[names_->at(key)] = ObjectOfChange(version_, {{}, /*tombstone=*/true, modified.value_or(now_), {}});
 }
 
-void View::Put(KeyName name, Bytes value) {
-  Sibling sibling{{}, /*tombstone=*/false, now_, {}};
+void View::Put(KeyName name, Bytes value, std::optional<WallMicros> modified) {
+  Sibling sibling{{}, /*tombstone=*/false, modified.value_or(now_), {}};
   sibling.content.value = std::move(value);
   writes_[std::move(name)] = ObjectOfChange(version_, std::move(sibling));
 }

@@ -46,6 +46,8 @@ class View {
 
   // The key after all earlier changes, and after this call's own writes. Its timestamp is its version.
   const Object& Get(size_t key) const;
+  // Empty: the key is absent. Valid until the key is written.
+  std::string_view ValueAt(size_t key) const;
   // `modified`: the time that clients are shown, if that is not now.
   void Put(size_t key, Content content, std::optional<WallMicros> modified = {});
   void PutTombstone(size_t key, std::optional<WallMicros> modified = {});
@@ -53,7 +55,7 @@ class View {
   void Delete(size_t key);
   // These two write a key that the call has not named. The call fails unless the key is in an ordered bucket, and in
   // this partition.
-  void Put(KeyName name, Bytes value);
+  void Put(KeyName name, Bytes value, std::optional<WallMicros> modified = {});
   void PutTombstone(KeyName name);
 
   // The first page of the call's range, after all earlier changes. nullptr: the call has no range.

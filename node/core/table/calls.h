@@ -34,14 +34,25 @@ enum class Verb : uint8_t {
   kWriteTogether,
   kReadTogether,
   kSeal,
-  kSwapRecord
+  kSwapRecord,
+  // These are in exchange_calls.h.
+  kAdopt,
+  kReadBatch,
+  kArrive,
+  kAcknowledge,
+  kPurgeGraves
 };
 
 // After such a verb follow the caller's revision and schema, and the call's first key is the fence. The call fails with
 // kConflict if the revision is below the fence.
 constexpr bool IsFenced(Verb verb) {
   return verb <= Verb::kSweep || verb == Verb::kGetVersion || verb == Verb::kWriteTogether ||
-         verb == Verb::kReadTogether;
+         verb == Verb::kReadTogether || verb >= Verb::kAdopt;
+}
+
+// In a global table, the keys of such a call are followed by the replica's record, and by the grave of each item.
+constexpr bool NeedsReplica(Verb verb) {
+  return verb == Verb::kWrite || verb == Verb::kWriteTogether || verb >= Verb::kAdopt;
 }
 
 struct Done {
@@ -64,10 +75,11 @@ struct Written {
   Item attributes = {};  // Those that were asked for.
   uint32_t units = 0;
   std::vector<IndexUnits> indexes = {};
-  std::optional<Stamp> prepared = {};  // Of the lock.
+  std::optional<Stamp> prepared = {};   // Of the lock.
+  std::optional<WallMicros> time = {};  // Of a prepared write to a global table (rule G1).
 
   static auto Fields(auto& self) {
-    return std::tie(self.outcome, self.attributes, self.units, self.indexes, self.prepared);
+    return std::tie(self.outcome, self.attributes, self.units, self.indexes, self.prepared, self.time);
   }
 };
 
@@ -348,12 +360,13 @@ struct TransactionStatus {
   std::optional<uint32_t> home = {};
   // A later request with the token gets a higher turn from the claim.
   std::optional<consistent::Version> turn = {};
-  std::optional<Stamp> stamp = {};  // Of the commit (rule R2).
+  std::optional<Stamp> stamp = {};      // Of the commit (rule R2).
+  std::optional<WallMicros> time = {};  // Of its writes to global tables (rule G1).
 
   bool answers_for_token() const { return request_hash != 0 && (committed || turn); }
 
   static auto Fields(auto& self) {
-    return std::tie(self.attempt, self.request_hash, self.committed, self.home, self.turn, self.stamp);
+    return std::tie(self.attempt, self.request_hash, self.committed, self.home, self.turn, self.stamp, self.time);
   }
 };
 
@@ -366,13 +379,27 @@ struct Begin : TransactionStatus {
 
 enum class Decision : uint8_t { kPending, kCommitted, kCancelled };
 
-// A decision in the two low bits, and the stamp of a commit above them. Release 0.2.0 reads one without a stamp.
-enum class Decided : uint64_t {};
-constexpr Decided DecidedAs(Decision decision, Stamp stamp = 0) {
-  return Decided{stamp << 2 | static_cast<uint64_t>(decision)};
+struct Decided {
+  Decision decision = Decision::kPending;
+  // These two are those of TransactionStatus, or 0.
+  Stamp stamp = 0;
+  WallMicros time = 0;
+
+  // Release 0.2.0 reads a reply that has only the decision.
+  void EncodeTo(ByteWriter& out) const {
+    out.Varint(stamp << 2 | static_cast<uint64_t>(decision));
+    if (time != 0) out.Varint(time);
+  }
+  static Decided DecodeFrom(ByteReader& in) {
+    const uint64_t first = in.Varint();
+    return {static_cast<Decision>(first & 3), first >> 2, in.at_end() ? 0 : in.Varint()};
+  }
+};
+
+// The status has committed.
+inline Decided DecisionIn(const TransactionStatus& status) {
+  return {Decision::kCommitted, status.stamp.value_or(0), status.time.value_or(0)};
 }
-constexpr Decision DecisionOf(Decided decided) { return static_cast<Decision>(static_cast<uint64_t>(decided) & 3); }
-constexpr Stamp StampOf(Decided decided) { return static_cast<uint64_t>(decided) >> 2; }
 
 // Its key is the status. Decides a pending transaction, and returns the decision that holds.
 struct Decide {
@@ -382,20 +409,29 @@ struct Decide {
   uint64_t attempt = 0;
   Decision wanted = Decision::kPending;
   std::optional<Stamp> stamp = {};  // Of a commit.
+  std::optional<WallMicros> time = {};
 
-  static auto Fields(auto& self) { return std::tie(self.attempt, self.wanted, self.stamp); }
+  static auto Fields(auto& self) { return std::tie(self.attempt, self.wanted, self.stamp, self.time); }
 };
 
-// Applies or drops a prepared write, and removes its lock. Its keys are the fence and the prepared write.
+struct Finished {
+  std::optional<ReplicaId> needs = {};  // Nothing was done, because the call lacks the record of this replica.
+
+  static auto Fields(auto& self) { return std::tie(self.needs); }
+};
+
+// Applies or drops a prepared write, and removes its lock. Its keys are the fence, the prepared write and, in a global
+// table, the replica's record.
 struct Finish {
   static constexpr Verb kVerb = Verb::kFinish;
-  using Reply = Done;
+  using Reply = Finished;
 
   uint64_t attempt = 0, item = 0;
   bool applies = false;
   std::optional<Stamp> stamp = {};  // Of the commit.
+  std::optional<WallMicros> time = {};
 
-  static auto Fields(auto& self) { return std::tie(self.attempt, self.item, self.applies, self.stamp); }
+  static auto Fields(auto& self) { return std::tie(self.attempt, self.item, self.applies, self.stamp, self.time); }
 };
 
 // Of the stored items of the next two calls, which fail with kTooLarge above it.
@@ -486,8 +522,7 @@ struct EndStream {
 // ---- The catalog
 
 struct CatalogHead {
-  static constexpr uint32_t kTablesMax = 2500;
-
+  static constexpr uint32_t kTablesMax = 2500, kGlobalTablesMax = 100;
   static constexpr size_t kChangesMax = 16;
 
   struct Change {
@@ -497,11 +532,19 @@ struct CatalogHead {
     static auto Fields(auto& self) { return std::tie(self.before, self.table); }
   };
 
+  struct Global {
+    uint64_t table = 0;
+    consistent::Version version = 0;  // Of the definition.
+
+    static auto Fields(auto& self) { return std::tie(self.table, self.version); }
+  };
+
   uint32_t tables = 0;
   // The last ones, without a gap. Release 0.2.0 cannot read a head that has any.
   std::vector<Change> changes = {};
+  std::vector<Global> global = {};  // The tables that have a replica here, which is not being dropped.
 
-  static auto Fields(auto& self) { return std::tie(self.tables, self.changes); }
+  static auto Fields(auto& self) { return std::tie(self.tables, self.changes, self.global); }
 };
 
 // Replaces a definition, and adds the tasks that the difference needs. Its keys are the head, the definition and the

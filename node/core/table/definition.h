@@ -42,7 +42,7 @@ struct KeyAttribute {
 // The partition key comes first. Only a global index has more than one attribute in either part.
 using KeySchema = std::vector<KeyAttribute>;
 
-// A table is kCreating while a restore fills it.
+// A table is kCreating while a restore or its other replicas fill it.
 enum class State : uint8_t { kActive, kCreating, kDeleting };
 
 struct Index {
@@ -79,6 +79,8 @@ struct Stream {
   }
 };
 
+std::string LabelOfStream(WallMicros created_us);
+
 // The catalog's entry of a stream, which outlives the table.
 struct StreamEntry {
   std::string table;
@@ -89,6 +91,66 @@ struct StreamEntry {
   static auto Fields(auto& self) { return std::tie(self.table, self.key, self.stream, self.closed_us); }
 };
 
+// ---- Global tables. The rules with a G are in docs/dev/global-tables.md.
+
+using ReplicaId = uint64_t;  // Random and not 0.
+enum class ReplicaPhase : uint8_t { kJoining, kActive, kLeaving, kStale };
+
+struct ListedReplica {
+  ReplicaId id = 0;
+  std::string site;
+  uint64_t rank = 0;                            // Above those of the replicas that were listed before it.
+  ReplicaPhase phase = ReplicaPhase::kJoining;  // Of another site's replica, as that site has last said.
+
+  static auto Fields(auto& self) { return std::tie(self.id, self.site, self.rank, self.phase); }
+};
+
+// What all replicas have in common besides the key. Each site has its own ids and states of the indexes.
+struct Shape {
+  uint64_t number = 0;         // Of the change.
+  std::vector<Index> indexes;  // By name.
+  std::string ttl_attribute;
+
+  static auto Fields(auto& self) { return std::tie(self.number, self.indexes, self.ttl_attribute); }
+};
+
+// What the sites tell each other, and merge.
+struct Shared {
+  std::vector<ListedReplica> replicas;  // The oldest first.
+  std::vector<ReplicaId> removed = {};  // Sorted.
+  Shape shape = {};
+
+  // nullptr: it is not listed.
+  const ListedReplica* Find(ReplicaId id) const {
+    const auto found = std::ranges::find(replicas, id, &ListedReplica::id);
+    return found == replicas.end() ? nullptr : &*found;
+  }
+  static auto Fields(auto& self) { return std::tie(self.replicas, self.removed, self.shape); }
+};
+
+struct Replication {
+  ReplicaId self = 0;  // Is listed.
+  Shared shared;
+  std::vector<ReplicaId> sources = {};  // Listed before this replica. None: the table was made here.
+  bool is_protected = false;  // Against deletion. The API repeats that setting here, for the requests of other sites.
+
+  ReplicaPhase phase() const { return shared.Find(self)->phase; }
+  static auto Fields(auto& self) { return std::tie(self.self, self.shared, self.sources, self.is_protected); }
+};
+
+// What procedures need of a Replication. The catalog derives it.
+struct ReplicaTerms {
+  ReplicaId id = 0;
+  ReplicaPhase phase = ReplicaPhase::kJoining;
+  Revision revision = 0;  // That has last changed the terms.
+  uint64_t list = 0;      // A hash of the listed and the removed replicas.
+  std::vector<ReplicaId> others = {}, sources = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.id, self.phase, self.revision, self.list, self.others, self.sources);
+  }
+};
+
 // What procedures need of a definition.
 struct Schema {
   uint64_t id = 0;
@@ -97,6 +159,7 @@ struct Schema {
   std::string ttl_attribute = {};  // Empty: items do not expire.
   std::optional<Stream> stream = {};
   std::optional<Stamp> created = {};  // When the table became active. No client's write has a lower stamp (rule R4).
+  std::optional<ReplicaTerms> replica = {};
 
   // Of the table and of its indexes, each once.
   std::vector<KeyAttribute> KeyAttributes() const {
@@ -114,7 +177,7 @@ struct Schema {
     return found == indexes.end() ? nullptr : &*found;
   }
   static auto Fields(auto& self) {
-    return std::tie(self.id, self.key, self.indexes, self.ttl_attribute, self.stream, self.created);
+    return std::tie(self.id, self.key, self.indexes, self.ttl_attribute, self.stream, self.created, self.replica);
   }
 };
 
@@ -139,6 +202,7 @@ struct Definition {
   uint64_t restored_from = 0;  // A hash of the backup and of the table in it.
   std::string latest_stream_label = {};
   std::optional<Restoring> restoring = {};  // Counts only while the table is kCreating.
+  std::optional<Replication> replication = {};
 
   // No task for the table is left.
   bool settled() const {
@@ -148,7 +212,7 @@ struct Definition {
   }
   static auto Fields(auto& self) {
     return std::tie(self.name, self.schema, self.state, self.ttl_changing_since, self.created_us, self.settings,
-                    self.restored_by, self.restored_from, self.latest_stream_label, self.restoring);
+                    self.restored_by, self.restored_from, self.latest_stream_label, self.restoring, self.replication);
   }
 };
 

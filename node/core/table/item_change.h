@@ -10,15 +10,25 @@ namespace dynamo::table {
 
 inline constexpr uint64_t kMicrosOfSecond = 1'000'000;
 
+// Of a change in a global table.
+struct Replicated {
+  WallMicros time = 0;
+  uint64_t hash = 0;  // Of a grave.
+  bool replaces_grave = false;
+
+  static auto Fields(auto& self) { return std::tie(self.time, self.hash, self.replaces_grave); }
+};
+
 // All that a write stores. A transaction keeps it until its decision.
 struct ItemChange {
   Bytes bucket, key;
   Item item;  // Empty: it is deleted.
   uint64_t expiry_seconds = 0;
   std::vector<IndexChange> local = {}, relayed = {};
+  std::optional<Replicated> replicated = {};
 
   static auto Fields(auto& self) {
-    return std::tie(self.bucket, self.key, self.item, self.expiry_seconds, self.local, self.relayed);
+    return std::tie(self.bucket, self.key, self.item, self.expiry_seconds, self.local, self.relayed, self.replicated);
   }
 };
 

@@ -54,12 +54,27 @@ Hash128 Layout::TokenIn(uint32_t partition, const Hash128& token) const {
   return {uint64_t{partition} << (64 - bits) | token.high >> bits, ~token.low};
 }
 
-Bytes Layout::Bucket(const Schema& schema, const Index* index) const {
-  Bytes bucket = Bucket(index == nullptr ? BucketKind::kItems
-                        : index->global  ? BucketKind::kGlobalIndex
-                                         : BucketKind::kLocalIndex);
-  ByteWriter(&bucket).U64(index == nullptr ? schema.id : index->id);
+Bytes Layout::Bucket(BucketKind kind, uint64_t id) const {
+  Bytes bucket = Bucket(kind);
+  ByteWriter(&bucket).U64(id);
   return bucket;
+}
+
+Bytes Layout::Bucket(const Schema& schema, const Index* index) const {
+  if (index == nullptr) return Bucket(BucketKind::kItems, schema.id);
+  return Bucket(index->global ? BucketKind::kGlobalIndex : BucketKind::kLocalIndex, index->id);
+}
+
+KeyName Layout::RecordOf(ReplicaId replica, uint32_t partition) const {
+  KeyName name{Bucket(BucketKind::kOutbox, replica), {}};
+  name.key = FirstKeyIn(name.bucket, partition);
+  return name;
+}
+
+KeyName Layout::OutboxEntry(ReplicaId replica, uint32_t partition, uint64_t end) const {
+  KeyName name = RecordOf(replica, partition);
+  ByteWriter(&name.key).U64(end);
+  return name;
 }
 
 std::optional<KeyName> Layout::NameOf(const Schema& schema, const Index* index, std::string_view item) const {
@@ -105,9 +120,7 @@ StreamPosition PositionInShard(std::string_view key) {
 KeyName Layout::Shard(uint64_t stream_id, uint32_t shard) const {
   // This step, the golden section, spreads any number of shards evenly, and gives each its own prefix.
   constexpr uint64_t kStep = 40'503;
-  KeyName name{Bucket(BucketKind::kStream), KeyOfPrefix((stream_id + shard * kStep) % kPrefixes)};
-  ByteWriter(&name.bucket).U64(stream_id);
-  return name;
+  return {Bucket(BucketKind::kStream, stream_id), KeyOfPrefix((stream_id + shard * kStep) % kPrefixes)};
 }
 
 Range Layout::ShardRecords(uint64_t stream_id, uint32_t shard, StreamPosition from) const {

@@ -34,10 +34,12 @@ enum class BucketKind : char {
   kParked = 'q',
   kStream = 's',
   kStatuses = 'x',
-  kPrepared = 'p'
+  kPrepared = 'p',
+  kOutbox = 'o',
+  kGraves = 'd'
 };
 BucketKind KindOf(std::string_view bucket);
-// Of a bucket of items or of an index.
+// Of a bucket of items, of an index, or of a replica.
 uint64_t IdOf(std::string_view bucket);
 
 // Whether the key is that of an item in a table without a sort key. Also true for one in 65,536 other items.
@@ -69,6 +71,7 @@ class Layout {
   uint32_t partitions() const { return partitions_; }
   Bytes Bucket(BucketKind kind) const { return OrderedBucket(partitions_, Bytes(1, static_cast<char>(kind))); }
   Bytes Bucket(const Schema& schema, const Index* index) const;
+  Bytes Bucket(BucketKind kind, uint64_t id) const;
 
   // nullopt: an attribute of the key is absent, empty, too long or of another type.
   std::optional<KeyName> NameOf(const Schema& schema, const Index* index, std::string_view item) const;
@@ -92,6 +95,12 @@ class Layout {
   // Holds the key of the last trimmed record. The keys of the records begin with this key.
   KeyName Shard(uint64_t stream_id, uint32_t shard) const;
   Range ShardRecords(uint64_t stream_id, uint32_t shard, StreamPosition from = {}) const;
+
+  // Holds the partition's ReplicaRecord. The keys of its outbox begin with this key.
+  KeyName RecordOf(ReplicaId replica, uint32_t partition) const;
+  // `end`: the position that follows the entry.
+  KeyName OutboxEntry(ReplicaId replica, uint32_t partition, uint64_t end) const;
+  KeyName Grave(ReplicaId replica, Bytes key) const { return {Bucket(BucketKind::kGraves, replica), std::move(key)}; }
 
   KeyName StatusOf(const Hash128& token) const { return {Bucket(BucketKind::kStatuses), ToBytes(token)}; }
   // Names another status of the token, in this partition.

@@ -4,10 +4,11 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "node/core/table/exchange.h"
 #include "node/core/table/expression/document.h"
 #include "node/core/table/expression/evaluate.h"
 #include "node/core/table/item/codec.h"
-#include "node/core/table/item_change.h"
+#include "node/core/table/replication.h"
 #include "node/core/table/seals.h"
 #include "node/core/table/tasks.h"
 
@@ -16,14 +17,6 @@ namespace {
 
 // For so long, a pending transaction keeps its token from another request.
 constexpr WallMicros kPendingMicros = 5 * kMicrosOfSecond;
-
-// Full disks take the stream record of a deletion up to this size.
-constexpr size_t kSmallRecordBytes = 4096;
-
-struct PlannedWrite {
-  Written written;
-  std::optional<ItemChange> change = {};  // nullopt: the item stays as it is.
-};
 
 Error TooLargeForOneCall() { return {Errc::kTooLarge, "the items are too large for one call"}; }
 
@@ -58,6 +51,11 @@ class ProcedureRun {
       case Verb::kReadTogether: return Run<ReadTogether>(2);
       case Verb::kSeal: return Run<Seal>(1);
       case Verb::kSwapRecord: return Run<SwapRecord>(1);
+      case Verb::kAdopt: return Run<Adopt>(2);
+      case Verb::kReadBatch: return Run<ReadBatch>(2);
+      case Verb::kArrive: return Run<Arrive>(2);
+      case Verb::kAcknowledge: return Run<Acknowledge>(2);
+      case Verb::kPurgeGraves: return Run<PurgeGraves>(2, /*needs_page=*/true);
     }
     return Fail(MalformedRecord());
   }
@@ -71,19 +69,34 @@ class ProcedureRun {
     if (has_fence && !ReadAt(0, &fence_)) return Fail(MalformedRecord());
     if (IsFenced(Call::kVerb) && !PassesFence())
       return Fail(Errc::kConflict, "the table's definition may have changed");
+    if (Status open = schema_.replica ? OpenReplica(Call::kVerb) : Status(); !open)
+      return Fail(std::move(open.error()));
     Call call;
     ReadField(in_, &call);
     if (!in_.at_end()) return Fail(MalformedRecord());
     Result<typename Call::Reply> reply = Serve(std::move(call));
     if (!reply) return Fail(std::move(reply.error()));
+    if (replica_) replica_->Save();
     return Encode(*reply);
   }
 
-  // Empty: the key is absent. Valid until the key is written.
-  std::string_view ValueAt(size_t key) const {
-    const Object& object = view_->Get(key);
-    return object.siblings.empty() ? std::string_view() : object.siblings.front().content.value;
+  Status OpenReplica(Verb verb) {
+    const bool is_of_client = verb != Verb::kSweep && verb < Verb::kAdopt;
+    if (!NeedsReplica(verb)) return is_of_client ? CheckServes(schema_.replica->phase) : Status();
+    if (Status read = replica_.emplace(view_, surroundings_).Read(schema_.replica->id); !read) return read;
+    return is_of_client ? replica_->CheckTakesWrites(*schema_.replica) : Status();
   }
+
+  template <class Call>
+    requires(Call::kVerb >= Verb::kAdopt)
+  Result<typename Call::Reply> Serve(Call call) {
+    if (!replica_ || call.self != schema_.replica->id) return Fail(Errc::kNotFound, "the replica was deleted");
+    return Exchange(view_, surroundings_, schema_, fence_, &writer_, &*replica_).Serve(std::move(call));
+  }
+
+  // Without those of the replica.
+  size_t keys() const { return replica_ ? replica_->key() : view_->names().size(); }
+  std::string_view ValueAt(size_t key) const { return view_->ValueAt(key); }
   consistent::Version VersionAt(size_t key) const { return ValueAt(key).empty() ? 0 : view_->Get(key).timestamp; }
   void PutAt(size_t key, Bytes value) { view_->Put(view_->names()[key], std::move(value)); }
   // Leaves the record as it is if the key is absent. False: malformed.
@@ -94,7 +107,7 @@ class ProcedureRun {
     return in.at_end();
   }
 
-  uint32_t partition() const { return PartitionIn(view_->names().front().bucket, view_->names().front().key); }
+  uint32_t partition() const { return writer_.partition(); }
 
   // Rule 2.
   bool PassesFence() {
@@ -104,7 +117,7 @@ class ProcedureRun {
     return revision >= fenced();
   }
 
-  Revision fenced() const { return fence_.RevisionOf(schema_.id); }
+  Revision fenced() const { return writer_.fenced(); }
 
   // ---- Items
 
@@ -115,18 +128,24 @@ class ProcedureRun {
         write.kind == WriteItem::Kind::kRestore ? std::optional(RestoredStampOf(write)) : std::nullopt;
     Result<PlannedWrite> planned = Plan(std::move(write), 1);
     if (!planned) return Fail(std::move(planned.error()));
-    auto& [written, change] = *planned;
+    Written& written = planned->written;
+    std::optional<ItemChange>& change = planned->change;
     if (written.outcome != Written::Outcome::kDone) return std::move(written);
     if (Status locked = part_of ? Prepare(part_of->transaction, change) : Status(); !locked)
       return Fail(std::move(locked.error()));
     if (part_of) written.prepared = fence_.locks.back().stamp;
+    if (part_of && change && change->replicated) written.time = change->replicated->time;
     if (change && !part_of) {
-      const auto is_small = [](const IndexChange& relayed) { return relayed.record.size() <= kSmallRecordBytes; };
-      if (change->item.empty() && std::ranges::all_of(change->relayed, is_small)) view_->UseReserve();
+      if (FitsIntoReserve(*change)) view_->UseReserve();
       Store(*std::move(change), view_->NextStamp());
     }
     if (restored) KeepInItem(*restored);
     return std::move(written);
+  }
+
+  void Store(ItemChange change, Stamp stamp) {
+    if (change.replicated) replica_->OnChange(change, OwnReplica::Origin::kHere);
+    writer_.Store(std::move(change), stamp);
   }
 
   static Stamp RestoredStampOf(const WriteItem& write) { return write.replayed ? write.replayed->stamp : 0; }
@@ -158,26 +177,21 @@ class ProcedureRun {
     if (!next) return Fail(std::move(next.error()));
     if ((old->item.empty() && write.update.OnlyRemoves()) || (write.replayed && write.replayed->deletes)) next->clear();
 
-    const std::vector<Path> indexed = IndexedPaths(schema_);
-    const Item old_indexed = Project(old->item, indexed), new_indexed = Project(*next, indexed);
+    Item returned = Returned(write, old->item, *next);
     // A backup may have items that are older than an index.
-    if (Status valid = CheckIndexKeys(schema_, Project(updated, indexed), new_indexed);
-        !valid && write.kind != Kind::kRestore && write.kind != Kind::kCheck)
-      return Fail(std::move(valid.error()));
-
-    const StoredItem before{0, old->size, old_indexed}, after{ExpiryOf(schema_, *next), ItemSize(*next), new_indexed};
-    Written written{.attributes = Returned(write, old->item, *next),
-                    .units = WriteUnits(std::max(old->size, after.size))};
-    std::optional<ItemChange> change;
-    if (*next != old->item) {
-      change = {view_->names()[key].bucket, view_->names()[key].key, *std::move(next), after.expiry_seconds};
-      PlanIndexes(before, after, &*change, &written);
-      PlanRecord(old->item, write.kind == Kind::kExpire, &*change);
-      if (IsLate(change->relayed)) return PlannedWrite{{Written::Outcome::kIndexesBehind}};
-      if (Status room = CheckTargetsHaveSpace(change->relayed, /*deletes=*/change->item.empty()); !room)
-        return Fail(std::move(room.error()));
-    }
-    return PlannedWrite{std::move(written), std::move(change)};
+    const bool checks_keys = write.kind != Kind::kRestore && write.kind != Kind::kCheck;
+    const bool expires = write.kind == Kind::kExpire;
+    Result<PlannedWrite> planned = writer_.Plan(view_->names()[key], *old, *std::move(next),
+                                                checks_keys ? std::optional(updated) : std::nullopt, expires);
+    if (!planned || !planned->change) return planned;
+    planned->written.attributes = std::move(returned);
+    // Rule G2.
+    if (!planned->differs && (!replica_ || write.kind == Kind::kCheck)) planned->change.reset();
+    if (!replica_ || !planned->change) return planned;
+    Result<Replicated> stamped = replica_->StampOfWrite(key, expires);
+    if (!stamped) return Fail(std::move(stamped.error()));
+    planned->change->replicated = *stamped;
+    return planned;
   }
 
   Result<bool> IsAllowed(const WriteItem& write, const StoredItem& old) {
@@ -190,100 +204,13 @@ class ProcedureRun {
     const WallMicros now = std::min(write.expired_by, view_->now());
     const uint64_t expiry = ExpiryOf(schema_, old.item, now);
     if (expiry != 0 && expiry <= now / kMicrosOfSecond) return true;
-    if (expiry != old.expiry_seconds) PutAt(1, EncodeStoredItem(old.item, expiry));
+    if (expiry != old.expiry_seconds) PutExpiry(view_->names()[1], view_->Get(1).siblings.front(), old.item, expiry);
     return false;
   }
 
-  // `before` and `after` have only the indexed attributes.
-  void PlanIndexes(const StoredItem& before, const StoredItem& after, ItemChange* planned, Written* written) const {
-    for (const Index& index : schema_.indexes) {
-      // Rule 4. An active index does not depend on the fence, which may have been lost with its partition.
-      if (index.state == State::kDeleting || (index.state == State::kCreating && fenced() < index.since)) continue;
-      uint32_t units = 0;
-      for (IndexChange& change : IndexChanges(layout_, schema_, index, before, after)) {
-        units += change.write_units;
-        (index.global ? planned->relayed : planned->local).push_back(std::move(change));
-      }
-      if (units > 0) written->indexes.push_back({index.name, index.global, units});
-    }
-  }
-
-  // Rule 10.
-  void PlanRecord(std::string_view old, bool expires, ItemChange* change) const {
-    using Event = StreamRecord::Event;
-    const std::optional<Stream>& stream = schema_.stream;
-    if (!stream || (stream->state != State::kActive && fenced() < stream->since) || fenced() >= stream->until) return;
-    const Event event = old.empty()            ? Event::kInsert
-                        : expires              ? Event::kExpire
-                        : change->item.empty() ? Event::kRemove
-                                               : Event::kModify;
-    const StreamRecord record{event, Project(old.empty() ? change->item : old, KeyPaths(schema_, nullptr)),
-                              stream->has_new_images ? change->item : "", Item(stream->has_old_images ? old : "")};
-    const KeyName shard = layout_.Shard(stream->id, PrefixOfKey(change->key) * stream->shards / kPrefixes);
-    change->relayed.push_back({.bucket = shard.bucket, .key = shard.key, .record = Encode(record)});
-  }
-
-  // Rule F5.
-  bool IsLate(const std::vector<IndexChange>& changes) const {
-    return std::ranges::any_of(changes, [this](const IndexChange& change) {
-      const ParkedTarget* const parked = fence_.Parked(PartitionIn(change.bucket, change.key));
-      return surroundings_->feed_is_late ||
-             (parked != nullptr && AreApart(parked->parked_us, view_->now(), ParkedTarget::kLateMicros));
-    });
-  }
-
-  // A delivery is never refused, so its source asks for the space. A deletion may add a small record.
-  Status CheckTargetsHaveSpace(const std::vector<IndexChange>& changes, bool deletes) const {
-    for (const IndexChange& change : changes) {
-      if (change.deletes || (deletes && change.record.size() <= kSmallRecordBytes) || !surroundings_->is_full) continue;
-      if (surroundings_->is_full(PartitionIn(change.bucket, change.key)))
-        return Fail(Errc::kReadOnly, "the disks of too many owners of the table's stream or global index are full");
-    }
-    return {};
-  }
-
-  void Store(ItemChange change, Stamp stamp) {
-    Apply(change.local, change.item);
-    KeyName name{std::move(change.bucket), std::move(change.key)};
-    fence_.Logs() ? Log(name, change.item, stamp, std::move(change.relayed))
-                  : Append(std::move(change.relayed), change.item);
-    if (!change.item.empty()) return view_->Put(std::move(name), EncodeStoredItem(change.item, change.expiry_seconds));
-    view_->PutTombstone(std::move(name));
-  }
-
-  void Apply(const std::vector<IndexChange>& changes, std::string_view item) {
-    for (const IndexChange& change : changes) {
-      KeyName name{change.bucket, change.key};
-      if (!change.record.empty()) {
-        view_->Put({change.bucket, KeyInShard(change.key, {view_->version(), appended_++})}, change.record);
-      } else if (change.deletes) {
-        view_->PutTombstone(std::move(name));
-      } else {
-        view_->Put(std::move(name), EncodeStoredItem(ProjectOrAll(item, change.projection)));
-      }
-    }
-  }
-
-  void Append(std::vector<IndexChange> changes, std::string_view item) {
-    if (changes.empty()) return;
-    Item needed = NeededBy(changes, item);
-    AppendEntry(Encode(FeedEntry{std::move(needed), std::move(changes)}));
-  }
-
-  // As Append, with all of the change. A transaction that was prepared before the clocks began has no stamp, and must
-  // still win against the snapshot.
-  void Log(const KeyName& name, std::string_view value, Stamp stamp, std::vector<IndexChange> relayed = {}) {
-    Bytes entry = Encode(
-        FeedEntry{Item(value), std::move(relayed), {}, Logged{std::max<Stamp>(stamp, 1), name.bucket, name.key}});
-    view_->CountLogged(entry.size());
-    AppendEntry(std::move(entry));
-    if (DropFailedReaders(*view_, surroundings_->backlog_max, &fence_))
-      view_->Put(layout_.Fence(partition()), Encode(fence_));
-  }
-
-  void AppendEntry(Bytes entry) {
-    surroundings_->added_to_feed = true;
-    view_->Put(layout_.FeedEntry(partition(), view_->version(), appended_++), std::move(entry));
+  // The item keeps its time, which in a global table is a part of its stamp.
+  void PutExpiry(KeyName name, const Sibling& stored, std::string_view item, uint64_t expiry) {
+    view_->Put(std::move(name), EncodeStoredItem(item, expiry), stored.last_modified_us);
   }
 
   Result<Got> Serve(const GetItem& get, size_t key = 1) const {
@@ -339,6 +266,7 @@ class ProcedureRun {
     lock.fence = fenced();
     lock.shared = !change;
     lock.stamp = UnlessZero(view_->NextStamp());
+    if (replica_) lock.replica = schema_.replica->id;
     // Rule 13: only locks that change nothing are held together.
     DYNAMO_CHECK(lock.shared || std::ranges::count(fence_.locks, lock.item, &Lock::item) == 0);
     fence_.locks.push_back(lock);
@@ -348,23 +276,30 @@ class ProcedureRun {
     return {};
   }
 
-  Result<Done> Serve(const Finish& finish) {
+  Result<Finished> Serve(const Finish& finish) {
     view_->UseReserve();
     if (surroundings_->waiters != nullptr) surroundings_->waiters->Remove(finish.item, finish.attempt);
     const auto is_finished = [&finish](const Lock& lock) {
       return lock.item == finish.item && lock.transaction.attempt == finish.attempt;
     };
-    if (std::erase_if(fence_.locks, is_finished) == 0) return Done();
+    const auto lock = std::ranges::find_if(fence_.locks, is_finished);
+    if (lock == fence_.locks.end()) return Finished();
+    if (finish.applies && lock->replica) {
+      if (view_->names().back() != layout_.RecordOf(*lock->replica, partition())) return Finished{lock->replica};
+      if (Status read = replica_.emplace(view_, surroundings_).Read(*lock->replica); !read) return Fail(read.error());
+    }
+    std::erase_if(fence_.locks, is_finished);
     const Stamp stamp = finish.stamp.value_or(0);
     view_->RaiseClock(stamp);  // Rule R3.
     if (finish.applies && !ValueAt(1).empty()) {
       ItemChange change;
-      if (!ReadAt(1, &change)) return Fail(MalformedRecord());
+      if (!ReadAt(1, &change) || change.replicated.has_value() != replica_.has_value()) return Fail(MalformedRecord());
+      if (change.replicated) change.replicated->time = std::max(change.replicated->time, finish.time.value_or(0));
       Store(std::move(change), stamp);
     }
     PutAt(0, Encode(fence_));
     view_->Delete(1);
-    return Done();
+    return Finished();
   }
 
   // Rules 18 and 23. Replacing a pending status cancels its transaction.
@@ -394,7 +329,7 @@ class ProcedureRun {
   Result<WrittenTogether> Serve(WriteTogether together) {
     std::optional<TransactionStatus>& status = together.status;
     const size_t status_key = 1 + together.writes.size();
-    if (view_->names().size() != status_key + (status ? 1 : 0)) return Fail(MalformedRecord());
+    if (keys() != status_key + (status ? 1 : 0)) return Fail(MalformedRecord());
     TransactionStatus earlier;
     if (status && !ReadAt(status_key, &earlier)) return Fail(MalformedRecord());
     if (status && Outlasts(earlier, status_key, *status)) return WrittenTogether{{}, earlier};
@@ -419,6 +354,7 @@ class ProcedureRun {
     const bool commits = std::ranges::all_of(reply.writes, [](const WrittenTogether::One& one) {
       return !one.invalid && one.written.outcome == Written::Outcome::kDone;
     });
+    if (replica_) GiveOneTime(&changes);
     const Stamp stamp = view_->NextStamp();
     for (size_t i = 0; commits && i < changes.size(); ++i) Store(std::move(changes[i]), stamp);
     if (!status) return reply;
@@ -426,6 +362,13 @@ class ProcedureRun {
     if (!commits) status->attempt = 0;
     PutAt(status_key, Encode(*status));
     return reply;
+  }
+
+  // Rule G1.
+  static void GiveOneTime(std::vector<ItemChange>* changes) {
+    WallMicros time = 0;
+    for (const ItemChange& change : *changes) time = std::max(time, change.replicated->time);
+    for (ItemChange& change : *changes) change.replicated->time = time;
   }
 
   Result<std::vector<Got>> Serve(const ReadTogether& together) const {
@@ -442,7 +385,7 @@ class ProcedureRun {
 
   size_t BytesOfItems() const {
     size_t bytes = 0;
-    for (size_t key = 1; key < view_->names().size(); ++key) bytes += ValueAt(key).size();
+    for (size_t key = 1; key < keys(); ++key) bytes += ValueAt(key).size();
     return bytes;
   }
 
@@ -450,14 +393,15 @@ class ProcedureRun {
   Result<Decided> Serve(const Decide& decide) {
     TransactionStatus status;
     if (!ReadAt(0, &status)) return Fail(MalformedRecord());
-    if (status.attempt != decide.attempt) return DecidedAs(Decision::kCancelled);
-    if (status.committed) return DecidedAs(Decision::kCommitted, status.stamp.value_or(0));
+    if (status.attempt != decide.attempt) return Decided{Decision::kCancelled};
+    if (status.committed) return DecisionIn(status);
     view_->UseReserve();
     status.committed = decide.wanted == Decision::kCommitted;
     status.stamp = decide.stamp;
+    status.time = decide.time;
     if (status.committed) PutAt(0, Encode(status));
     if (decide.wanted == Decision::kCancelled) Cancel(status);
-    return DecidedAs(decide.wanted, decide.stamp.value_or(0));
+    return Decided{decide.wanted, decide.stamp.value_or(0), decide.time.value_or(0)};
   }
 
   // Rule 23.
@@ -545,11 +489,11 @@ class ProcedureRun {
       if (!stored) return Fail(stored.error());
       if (index != nullptr) {
         std::vector<IndexChange> changes = IndexChanges(layout_, schema_, *index, {}, *stored);
-        if (Status room = CheckTargetsHaveSpace(changes, /*deletes=*/false); !room)
+        if (Status room = writer_.CheckTargetsHaveSpace(changes, /*deletes=*/false); !room)
           return Fail(std::move(room.error()));
-        Append(std::move(changes), stored->item);
+        writer_.Append(std::move(changes), stored->item);
       } else if (const uint64_t expiry = ExpiryOf(schema_, stored->item); expiry != stored->expiry_seconds) {
-        view_->Put({layout_.Bucket(schema_, nullptr), key}, EncodeStoredItem(stored->item, expiry));
+        PutExpiry({layout_.Bucket(schema_, nullptr), key}, value, stored->item, expiry);
       }
     }
     return SweptPage();
@@ -675,7 +619,7 @@ class ProcedureRun {
     view_->UseReserve();
     for (const FeedEntry& entry : deliver.entries) {
       if (entry.key <= ValueAt(0)) continue;
-      Apply(entry.changes, entry.item);
+      writer_.Apply(entry.changes, entry.item);
       PutAt(0, entry.key);
     }
     return Done();
@@ -689,6 +633,8 @@ class ProcedureRun {
     if (view_->names().size() > 2 && !ReadAt(2, &fence_)) return Fail(MalformedRecord());
     const Stamp stamp = view_->NextStamp();
     std::string name = swap.next ? swap.next->name : "";
+    if (Status listed = swap.next ? NoteReplication(view_->version(), &*swap.next, &*head) : Status(); !listed)
+      return Fail(std::move(listed.error()));
     if (swap.expected == 0 && swap.next) {
       if (++head->tables > CatalogHead::kTablesMax)
         return Fail(Errc::kTooLarge, "Subscriber limit exceeded: There is a limit of 2500 tables");
@@ -722,7 +668,7 @@ class ProcedureRun {
     if (head->changes.size() > CatalogHead::kChangesMax) head->changes.erase(head->changes.begin());
     PutAt(0, Encode(*head));
     swap.next ? PutAt(1, Encode(*swap.next)) : view_->Delete(1);
-    if (fence_.Logs()) Log(view_->names()[1], ValueAt(1), stamp);
+    if (fence_.Logs()) writer_.Log(view_->names()[1], ValueAt(1), stamp);
     return std::move(swap.next);
   }
 
@@ -734,7 +680,7 @@ class ProcedureRun {
   }
 
   void AddTask(const Task& task) {
-    view_->Put(layout_.TaskOf(view_->version(), appended_++), Encode(task));
+    view_->Put(layout_.TaskOf(view_->version(), writer_.NextCount()), Encode(task));
     surroundings_->added_tasks = true;
   }
 
@@ -750,7 +696,8 @@ class ProcedureRun {
   Layout layout_;
   Schema schema_;
   Fence fence_;
-  uint64_t appended_ = 0;  // Numbers the call's feed entries, records or tasks.
+  ItemWriter writer_{view_, surroundings_, schema_, fence_};
+  std::optional<OwnReplica> replica_;  // In the calls that change a global table.
 };
 
 }  // namespace

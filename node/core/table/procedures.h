@@ -16,7 +16,7 @@ inline constexpr WallMicros kTokenMicros = 600'000'000;
 struct Surroundings {
   Layout layout;
   // These three are of the partition of the call's first key.
-  bool feed_is_late = false;
+  Duration feed_delay{0};
   uint64_t reap_generation = 0;
   LockWaiters* waiters = nullptr;                        // May be nullptr.
   std::function<bool(uint32_t partition)> is_full = {};  // No majority of its owners has space. May be empty.
@@ -25,6 +25,19 @@ struct Surroundings {
 
   uint64_t backlog_max = UINT64_MAX;  // For a reader of the feed (rule R9).
 
+  // For global tables.
+  uint64_t life = 0;  // Random for each start of the node (rule G17).
+  uint64_t outbox_bytes_max = UINT64_MAX;
+  bool site_is_drained = false;
+
+  // What the senders of a replica have to know.
+  struct ReplicaNews {
+    ReplicaId replica = 0;
+    uint64_t outbox_end = 0;
+    ReplicaId restarted = 0;  // A replica that has a new leader, and may have lost what it has answered for.
+    bool is_stale = false;
+  };
+  std::optional<ReplicaNews> replica_news = {};
   size_t swept_bytes = 0;
   bool added_tasks = false, added_lock = false, added_to_feed = false;
   std::optional<uint32_t> probed_prefix =

@@ -36,6 +36,11 @@ std::vector<Task> TasksOfChange(const Layout& layout, Revision revision, const D
     tasks.push_back(
         {*kind, before.name, before.schema.id, stream.id, revision, {}, /*fenced=*/next == nullptr, {}, stream.label});
   }
+  // The table may stay, so these purges wait for the fences.
+  if (const auto& replica = before.schema.replica; replica && (after == nullptr || !after->schema.replica)) {
+    for (const BucketKind kind : {BucketKind::kOutbox, BucketKind::kGraves})
+      tasks.push_back({Kind::kPurge, before.name, before.schema.id, 0, revision, layout.Bucket(kind, replica->id)});
+  }
   if (after == nullptr) {
     add(Kind::kPurge, nullptr);
     return tasks;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/base/site_name.h"
+#include "node/core/topology/type_change.h"
 #include "node/core/version/ordered_bucket.h"
 
 namespace dynamo {
@@ -66,15 +67,21 @@ Status AddSite(Topology& next, const ChangeSites& wanted) {
   return Fail(Errc::kInvalidArgument, fmt::format("there are already {} sites, the maximum", kSitesMax));
 }
 
+Status PrepareType(Topology& next, const std::string& name) {
+  if (name == kTablesType && !next.types.contains(name))
+    return Apply(next, CreationOfTablesType(next)).map([](Applied) {});
+  const BucketType* const type = next.FindType(name);
+  if (type == nullptr) return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}': create it first", name));
+  if (type->consistent() == (name == kTablesType)) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("bucket type {} cannot be shared: {}", name,
+                          type->consistent() ? "consistent types stay within one site"
+                                             : "that name stands for the tables of the DynamoDB API"));
+}
+
 Status ShareType(Topology& next, const ChangeSites& wanted) {
   Sites& sites = next.sites;
-  const auto type = next.types.find(wanted.type);
-  if (wanted.type == kTablesType || (type != next.types.end() && type->second.consistent()))
-    return Fail(
-        Errc::kInvalidArgument,
-        fmt::format("bucket type {} cannot be shared: consistent types and tables stay within one site", wanted.type));
-  if (next.FindType(wanted.type) == nullptr)
-    return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}': create it first", wanted.type));
+  if (Status shareable = PrepareType(next, wanted.type); !shareable) return shareable;
   SiteNames listed = wanted.sites;
   if (listed.erase(sites.name) == 0 || listed.empty())
     return Fail(Errc::kInvalidArgument,
@@ -100,10 +107,11 @@ Status ShareType(Topology& next, const ChangeSites& wanted) {
               site, wanted.type));
     if (sharing.listed.contains(site)) continue;
     if (sites.stale) return Fail(StaleSite(sites.name, sites.stale_for).WithCode(Errc::kConflict));
+    if (wanted.type == kTablesType) continue;
     if (Status apart = CheckNotRestoredFrom(sites, wanted.type, site); !apart) return apart;
     other->second.since = next.version.epoch + 1;
   }
-  if (!sharing.has_history) sites.unseeded.insert(wanted.type);
+  if (!sharing.has_history && wanted.type != kTablesType) sites.unseeded.insert(wanted.type);
   Relist(std::move(listed), &sharing);
   return {};
 }
@@ -117,7 +125,9 @@ Status RemoveSite(Sites& sites, const ChangeSites& wanted) {
     SiteNames listed = sharing.listed;
     was_listed |= listed.contains(wanted.site);
     // If the type's only other site has never paired, no data has crossed, not even by way of a third one.
-    const bool is_untouched = listed.size() == 1 && sharing.paired.empty() && sharing.removed.empty();
+    // Tables need no pairing.
+    const bool is_untouched =
+        type != kTablesType && listed.size() == 1 && sharing.paired.empty() && sharing.removed.empty();
     if (listed.erase(wanted.site) > 0 && !is_untouched) sharing.removed.insert(wanted.site);
     has_shared |= sharing.removed.contains(wanted.site);
     if (listed.empty()) sites.unseeded.erase(type);
@@ -157,7 +167,7 @@ Status ApplyNote(Topology& next, const NoteOfSites& note) {
       sites.stale = true;
       note.stale_for_all ? sites.stale_for.clear() : static_cast<void>(sites.stale_for.insert(note.site));
     }
-    if (sites.stale || !CheckPairing(next, type, note.site, note.types)) continue;
+    if (sites.stale || type == kTablesType || !CheckPairing(next, type, note.site, note.types)) continue;
     Sharing& sharing = sites.types[type];
     sharing.paired.insert(note.site);
     sharing.has_history |= sharing.paired == sharing.listed;
@@ -223,6 +233,7 @@ Status CheckPairing(const Topology& topology, const std::string& type, const std
     return refuse(fmt::format(
         "lists {} here, but {} at site {}: run the same type share at both, or remove a site at each of the others",
         fmt::join(list, ","), fmt::join(theirs.sites, ","), site));
+  if (type == kTablesType) return {};
   const Sharing& sharing = topology.sites.types.at(type);
   if (sharing.has_history && !sharing.paired.contains(site) && !theirs.may_pair)
     return refuse(fmt::format(

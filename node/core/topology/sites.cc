@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "node/core/version/ordered_bucket.h"
+
 namespace dynamo {
 namespace {
 
@@ -31,7 +33,19 @@ void ReadByName(ByteReader& in, Read read) {
 
 const Sharing* Sites::SharingOf(const std::string& type) const {
   const auto found = types.find(type);
-  return found == types.end() || found->second.listed.empty() ? nullptr : &found->second;
+  return found == types.end() || found->second.listed.empty() || type == kTablesType ? nullptr : &found->second;
+}
+
+bool Sites::Lists(const std::string& type, const std::string& site) const {
+  const auto found = types.find(type);
+  return found != types.end() && found->second.listed.contains(site);
+}
+
+bool Sites::HasRemoved(const std::string& type, const std::string& site) const {
+  const auto other = others.find(site);
+  const auto found = types.find(type);
+  return (other != others.end() && other->second.removed()) ||
+         (found != types.end() && found->second.removed.contains(site));
 }
 
 bool Sites::Flows(const std::string& type, const std::string& site) const {
@@ -40,8 +54,8 @@ bool Sites::Flows(const std::string& type, const std::string& site) const {
 }
 
 SiteNames Sites::ListOf(const std::string& type) const {
-  const Sharing* sharing = SharingOf(type);
-  SiteNames all = sharing == nullptr ? SiteNames() : sharing->listed;
+  const auto found = types.find(type);
+  SiteNames all = found == types.end() ? SiteNames() : found->second.listed;
   all.insert(name);
   return all;
 }

@@ -47,8 +47,11 @@ struct Sites {
   // The sites that have shown this one to be stale, which then concerns only their types. Empty: all sites.
   SiteNames stale_for = {};
 
-  // nullptr: the type lists no other site.
+  // nullptr: the type lists no other site. Or it is that of tables, whose list only says where replicas may be.
   const Sharing* SharingOf(const std::string& type) const;
+  bool Lists(const std::string& type, const std::string& site) const;
+  // The site was removed, at least from the type.
+  bool HasRemoved(const std::string& type, const std::string& site) const;
   bool Flows(const std::string& type, const std::string& site) const;
   // The type's sites, with this one.
   SiteNames ListOf(const std::string& type) const;

@@ -8,6 +8,7 @@
 #include "common/base/bytes.h"
 #include "common/base/hash.h"
 #include "node/core/topology/member_change.h"
+#include "node/core/version/ordered_bucket.h"
 
 namespace dynamo {
 namespace {
@@ -85,6 +86,10 @@ tl::unexpected<Error> NoSuchType(const std::string& name) {
 
 }  // namespace
 
+CreateBucketType CreationOfTablesType(const Topology& topology) {
+  return {kTablesType, {ConflictPolicy::kConsistent, topology.MemberIds().size() < 3 ? 1u : 3u}};
+}
+
 bool TakesLeftovers(const Topology& topology, const CreateBucketType& wanted) {
   const BucketType &deleted = topology.types.at(wanted.name), &type = wanted.type;
   // Once the new type is shared, a tombstone would delete the other site's value.
@@ -100,10 +105,12 @@ Result<Applied> Apply(Topology& next, const DeleteBucketType& wanted) {
   if (type.deleted() != wanted.takes_back) return Applied::kUnchanged;
   if (wanted.name == "default" || wanted.name == "siblings" || wanted.name == "lww")
     return Fail(Errc::kInvalidArgument, fmt::format("bucket type {} is built in, and cannot be deleted", wanted.name));
-  if (const Sharing* sharing = next.sites.SharingOf(wanted.name)) {
+  SiteNames sharers = next.sites.ListOf(wanted.name);
+  sharers.erase(next.sites.name);
+  if (!sharers.empty()) {
     return Fail(Errc::kConflict,
                 fmt::format("bucket type {0} is shared: first run dynamoctl site remove {1} --type {0}", wanted.name,
-                            *sharing->listed.begin()));
+                            *sharers.begin()));
   }
   // While objects move, the members cannot be asked one by one whether they have any.
   if (Status idle = CheckIdle(next); !idle && !wanted.takes_back) return Fail(std::move(idle.error()));

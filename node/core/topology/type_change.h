@@ -37,6 +37,9 @@ struct ChangeBucketType {
   uint32_t n_val = 3;
 };
 
+// The type that the first table, or the first share of tables, creates.
+CreateBucketType CreationOfTablesType(const Topology& topology);
+
 // These modify `next` and return true, or return false if nothing has to change.
 //  kInvalidArgument  the request can never succeed;
 //  kNotFound         there is no type of that name to change;

@@ -9,6 +9,16 @@ struct SiteStatus {
   // The first that applies.
   enum class State : uint8_t { kStale, kRefused, kUnreachable, kListsDiffer, kSeeding, kComparing, kReplicating };
 
+  // A global table that has a replica there.
+  struct Table {
+    enum class State : uint8_t { kStaleHere, kStale, kLeaving, kSeeding, kComparing, kReplicating };
+
+    std::string name;
+    State state = State::kReplicating;
+    std::optional<Duration> lag = {};
+    std::string why = {};
+  };
+
   std::string name;
   State state = State::kReplicating;
   // What this site had acknowledged so long before it was asked is on a majority of N disks there. nullopt: unknown.
@@ -18,6 +28,7 @@ struct SiteStatus {
   uint32_t protocol_version = 0;
   std::string why = {};
   std::vector<std::string> warnings = {};
+  std::vector<Table> tables = {};
 };
 
 class SiteHandler {

@@ -8,6 +8,7 @@ namespace dynamo {
 void RestoredSites::Choose(std::set<std::string> types) {
   const Sites& sites = sites_->shard->sites();
   types_ = std::move(types);
+  types_.erase(kTablesType);  // A restored table has no replicas.
   chosen_.clear();
   for (const std::string& type : types_) chosen_.merge(sites.ListOf(type));
   chosen_.erase(sites.name);

@@ -79,8 +79,18 @@ table::Definition ForRestore(table::Definition definition, const BackupJob& job,
   return AsEmptyTable(std::move(definition));
 }
 
+bool IsStale(const table::Definition& table) {
+  return table.replication && table.replication->phase() == table::ReplicaPhase::kStale;
+}
+
+std::string_view WhyNotWhole(const table::Definition& table) {
+  if (IsStale(table)) return "a stale replica";
+  if (table.state == table::State::kCreating) return table.replication ? "being seeded" : "being restored";
+  return table.restored_by == 0 ? "being deleted" : "being restored or deleted";
+}
+
 bool IsWhole(const peer::BackupManifest& manifest, const table::Definition& table) {
-  return table.state == table::State::kActive &&
+  return table.state == table::State::kActive && !IsStale(table) &&
          (manifest.has_cut() || !manifest.has_whole_tables() ||
           std::ranges::count(manifest.whole_tables().ids(), table.schema.id) > 0);
 }
@@ -120,14 +130,6 @@ Async<Status> Activate(table::TableHandler* tables, peer::RestoredTable restored
   co_return replaced ? Status{} : Fail(replaced.error());
 }
 
-// Rule R4: no cut has a restored table as active without all its items.
-Async<> RaiseClockOfCatalog(table::Catalog* catalog) {
-  if (!catalog->CheckMembersSeal("")) co_return;
-  table::TableCalls* const calls = catalog->calls();
-  const table::Seal above_items{table::HighestClock(co_await calls->SealAll({}))};
-  co_await calls->SealEach({{table::kCatalogPartition, above_items}});
-}
-
 void AddRestoredTable(const peer::BackupManifest& manifest, uint64_t source_id, const std::string& name, uint64_t id,
                       peer::RestoreRun* run) {
   peer::RestoredTable* const restored = run->add_tables();
@@ -142,6 +144,8 @@ table::Definition AsEmptyTable(table::Definition definition) {
   definition.state = table::State::kCreating;
   definition.ttl_changing_since = 0;
   definition.restoring.reset();
+  definition.replication.reset();
+  definition.schema.replica.reset();
   definition.schema.id = 0;
   definition.schema.created.reset();
   definition.schema.stream.reset();
@@ -178,13 +182,9 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
   for (const table::Definition& backed_up : *definitions) {
     if (!job.bucket.empty() && job.bucket != backed_up.name) continue;
     if (!IsWhole(*manifest, backed_up)) {
-      AddGap(progress.get(),
-             fmt::format("table {} was being {} when the backup was made, and may lack items; use another "
-                         "backup, or restore it with --as and --replace",
-                         backed_up.name,
-                         backed_up.state == table::State::kCreating ? "restored"
-                         : backed_up.restored_by == 0               ? "deleted"
-                                                                    : "restored or deleted"));
+      AddGap(progress.get(), fmt::format("table {} was {} when the backup was made, and may lack items; use another "
+                                         "backup, or restore it with --as and --replace",
+                                         backed_up.name, WhyNotWhole(backed_up)));
       if (!AcceptsGaps(job) && !job.bucket.empty()) co_return Fail(Errc::kConflict, progress->gaps.back());
       if (!AcceptsGaps(job)) continue;
     }
@@ -207,7 +207,7 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
 
 Async<> ActivateRestoredTables(LocalShard* shard, table::Tables* tables, BackupProgressPtr progress,
                                const peer::RestoreRun* run, bool complete) {
-  if (!run->tables().empty()) co_await RaiseClockOfCatalog(tables->catalog());
+  if (!run->tables().empty()) co_await tables->catalog()->RaiseClock();
   const TimePoint until = shard->Now() + kTryCatalogFor;
   for (const peer::RestoredTable& restored : run->tables()) {
     if (!complete && !AcceptsGaps(progress->job)) {

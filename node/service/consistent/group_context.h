@@ -33,7 +33,15 @@ struct GroupId {
 };
 
 // Nodes send these as numbers.
-enum class ProcedureId : uint8_t { kNothing = 0, kObject = 1, kRedis = 2, kRestore = 3, kTable = 4, kTableSize = 5 };
+enum class ProcedureId : uint8_t {
+  kNothing = 0,
+  kObject = 1,
+  kRedis = 2,
+  kRestore = 3,
+  kTable = 4,
+  kTableSize = 5,
+  kSurvey = 6
+};
 using TypedProcedure = std::function<Reply(const std::string& type, std::string_view arguments, View* view)>;
 // Returns the reply to a read of one key if the size of the stored object is enough for it. The size may be outdated.
 using ReplyBySize = std::optional<Bytes> (*)(std::string_view arguments, size_t bytes);

@@ -42,6 +42,11 @@ Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
         CheckSupport(view, newcomers, kRelease030Version, "the bucket type tables", UnknownRelease::kIgnored);
     if (!reads) return reads;
   }
+  if (HasSharedTables(next)) {
+    Status exchanges = CheckSupport(view, HasSharedTables(*view.topology) ? newcomers : next.members,
+                                    kRelease030Version, "the sharing of tables");
+    if (!exchanges) return exchanges;
+  }
   if (next.NeedsFormat9())
     return CheckSupport(view, view.topology->NeedsFormat9() ? newcomers : next.members, kRelease030Version,
                         "a deleted bucket type, or what the cluster knows of its sites,");

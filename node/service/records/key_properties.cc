@@ -71,7 +71,11 @@ bool IsReadWithNeighbours(const ObjectKey& key) {
   return !IsReadOnce(key) && !table::IsWholeCollection(key.bucket, key.key);
 }
 
-bool IsReadOnce(const ObjectKey& key) { return table::KindOf(key.bucket) == table::BucketKind::kFeeds; }
+// The record of a replica has the bare prefix of its outbox as its key.
+bool IsReadOnce(const ObjectKey& key) {
+  const table::BucketKind kind = table::KindOf(key.bucket);
+  return kind == table::BucketKind::kFeeds || (kind == table::BucketKind::kOutbox && key.key.size() > kPrefixBits / 8);
+}
 
 bool MayHideValue(const ShardContext& shard, const ObjectKey& key) {
   return redis::IsRedisKey(key) || ShowsOnlyLatest(shard, key);

@@ -124,6 +124,7 @@ void Shard::OnTopology(const Topology& topology, const Topology* before) {
   transfer_.OnTopology();
   unowned_.OnTopology();
   sites_.OnTopology(before);
+  global_.OnTopology();
   if (before != nullptr) {
     for (PartitionId partition : PartitionsWithOtherOwners(*before, topology)) context_.actors.RetireActorOf(partition);
   }

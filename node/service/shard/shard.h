@@ -8,6 +8,7 @@
 #include "node/service/antientropy/anti_entropy.h"
 #include "node/service/backup/backup_source.h"
 #include "node/service/backup/restore_server.h"
+#include "node/service/global/global_tables.h"
 #include "node/service/handoff/hinted_handoff.h"
 #include "node/service/listing/listing_coordinator.h"
 #include "node/service/listing/names_server.h"
@@ -52,6 +53,7 @@ class Shard {
   AntiEntropy& anti_entropy() { return anti_entropy_; }
   consistent::Groups& groups() { return groups_; }
   ShardSites& sites() { return sites_; }
+  table::GlobalTables& global() { return global_; }
   Transfer& transfer() { return transfer_; }
   OwnershipCleanup& unowned() { return unowned_; }
   BackupSource& backup_source() { return backup_source_; }
@@ -86,6 +88,7 @@ class Shard {
   BackupSource backup_source_;
   Reaper reaper_;
   ShardSites sites_{&context_, &anti_entropy_, &reaper_};
+  table::GlobalTables global_{&values_.tables(), &groups_, &sites_};
   NamesServer names_server_;
   ListingCoordinator listings_;
   RestoreServer restores_;

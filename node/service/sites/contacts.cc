@@ -268,6 +268,11 @@ void SiteContacts::Describe(SiteStatus* status) {
       contact.received_through != kSinceEver && std::ranges::all_of(types, [&](const std::string& type) {
         return there.contains(type) && !sites.unseeded.contains(type);
       });
+  for (const SiteStatus::Table& table : status->tables) {
+    if (table.state == SiteStatus::Table::State::kSeeding)
+      consider(kSeeding, fmt::format("a replica of table {} is being seeded{}{}", table.name,
+                                     table.why.empty() ? "" : ": ", table.why));
+  }
   if (!status->has_seeded_this && !types.empty())
     consider(kSeeding, "this site does not have all earlier data of the other sites yet");
 }
@@ -285,6 +290,7 @@ Async<Result<std::vector<SiteStatus>>> SiteContacts::Report() {
       status.gaps = site->gaps();
       status.why = site->error();
     }
+    if (shard_->sites().Lists(kTablesType, name)) lags_.replicas().Describe(asked, &status);
     Describe(&status);
   }
   co_return all;

@@ -2,6 +2,8 @@
 
 #include <fmt/ranges.h>
 
+#include "node/protocol/protocol_versions.h"
+
 namespace dynamo {
 namespace {
 
@@ -60,10 +62,22 @@ LagWatch::Progress& LagWatch::ProgressOf(const std::string& site) {
   return progress;
 }
 
+TimePoint LagWatch::ThroughOf(const std::string& site) {
+  const TimePoint of_types = ProgressOf(site).through;
+  return shard_->sites().Lists(kTablesType, site) ? std::min(of_types, replicas_.ThroughOf(site)) : of_types;
+}
+
+Async<> LagWatch::SurveyReplicas() {
+  if (!HasSharedTables(shard_->topology())) co_return;
+  const TimePoint asked = shard_->Now();
+  const Result<peer::LagReport::Replicas> replicas = co_await sites_->survey_replicas();
+  replicas ? replicas_.Learn(*replicas, asked) : replicas_.OnFailure(replicas.error());
+}
+
 std::optional<Duration> LagWatch::LagOf(const std::string& site, TimePoint asked) {
   if (shard_->sites().TypesWith(site).empty()) return Duration(0);
   const Progress& progress = ProgressOf(site);
-  if (progress.through != kSinceEver) return Duration(AgeOf(progress.through, asked));
+  if (const TimePoint through = ThroughOf(site); through != kSinceEver) return Duration(AgeOf(through, asked));
   const WallMicros now = shard_->CorrectedWallTime();
   if (progress.stored == 0 || now <= progress.stored) return std::nullopt;
   return std::max(Duration(now - progress.stored), shard_->Now() - started_);
@@ -79,6 +93,7 @@ void LagWatch::Learn(const peer::LagReport& report, TimePoint asked) {
     TimePoint& through = ProgressOf(site.name()).through;
     through = std::max(through, TimeOfAge(site.lag(), asked));
   }
+  if (report.has_replicas()) replicas_.Learn(report.replicas(), asked);
 }
 
 void LagWatch::Complete(peer::LagReport* report, TimePoint now) {
@@ -86,6 +101,7 @@ void LagWatch::Complete(peer::LagReport* report, TimePoint now) {
   report->set_epoch(shard_->epoch());
   for (peer::LagReport::Site& site : *report->mutable_sites())
     site.set_lag(AgeOf(ProgressOf(site.name()).through, now));
+  replicas_.AddTo(report, now);
 }
 
 Async<peer::LagReport> LagWatch::Refresh(bool of_all) {
@@ -167,6 +183,7 @@ Async<peer::LagReport> LagWatch::AskAll() {
     site->set_lag(site->own());
   }
   if (covered && topology->version == shard_->topology().version) Learn(sum, asked);
+  co_await SurveyReplicas();
   Complete(&sum, asked);
   co_return sum;
 }
@@ -217,8 +234,8 @@ Async<> LagWatch::Store() {
     const Progress& progress = ProgressOf(site);
     out.String(site);
     out.U64(progress.since);
-    out.U64(progress.through == kSinceEver ? progress.stored
-                                           : shard_->CorrectedWallTime() - AgeOf(progress.through, shard_->Now()));
+    const TimePoint through = ThroughOf(site);
+    out.U64(through == kSinceEver ? progress.stored : shard_->CorrectedWallTime() - AgeOf(through, shard_->Now()));
   }
   // An older time is true as well.
   static_cast<void>(co_await shard_->env.storage->Write(std::move(ops)));
@@ -227,6 +244,8 @@ Async<> LagWatch::Store() {
 void LagWatch::SetMetrics(TimePoint asked) {
   Metrics& metrics = *shard_->env.metrics;
   metrics.gauge("dynamo_site_drained", "1 while this site is drained.").Set(shard_->sites().drained ? 1 : 0);
+  metrics.gauge("dynamo_table_stale_replicas", "Number of global tables whose replica at this site is stale.")
+      .Set(replicas_.StaleHere());
   for (const auto& [site, sender] : sites_->senders) {
     const std::optional<Duration> lag = LagOf(site, asked);
     metrics

@@ -4,6 +4,7 @@
 // stands still while a member is silent, until comparisons have stood in for that member's queues.
 #pragma once
 
+#include "node/service/sites/replica_lags.h"
 #include "node/service/sites/shard_sites.h"
 
 namespace dynamo {
@@ -18,6 +19,7 @@ class LagWatch {
   Async<peer::LagReport> Refresh(bool of_all);
   // As of `asked`. nullopt: unknown.
   std::optional<Duration> LagOf(const std::string& site, TimePoint asked);
+  const ReplicaLags& replicas() const { return replicas_; }
 
  private:
   struct Progress {
@@ -31,6 +33,9 @@ class LagWatch {
   };
 
   Progress& ProgressOf(const std::string& site);
+  // With the global tables.
+  TimePoint ThroughOf(const std::string& site);
+  Async<> SurveyReplicas();
   bool IsCurrent(const peer::LagReport& report) const;
   void Learn(const peer::LagReport& report, TimePoint asked);
   Async<Result<peer::LagReport>> OnLagGet(peer::LagGet get);
@@ -48,6 +53,7 @@ class LagWatch {
   const TimePoint started_;
   std::map<std::string, Progress> progress_;
   std::map<NodeId, Silence> silent_;
+  ReplicaLags replicas_;
 };
 
 }  // namespace dynamo

@@ -59,6 +59,9 @@ class ShardSites {
   // Set before the threads start.
   std::function<ShardSites*(ShardIndex)> of_shard;
   std::function<Async<Result<uint64_t>>(TopologyChange)> change_topology;
+  // These two are of global tables, which are in a higher layer. The ages of a survey count from its beginning.
+  std::function<Async<Result<peer::SiteTableReply>>(std::string site, Bytes call)> serve_table_call;
+  std::function<Async<Result<peer::LagReport::Replicas>>()> survey_replicas;
 
  private:
   template <class T>

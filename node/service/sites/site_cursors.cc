@@ -42,7 +42,7 @@ uint64_t SiteCursors::PassedByAll(PartitionId partition) const {
   uint64_t through = UINT64_MAX;
   for (const auto& [type, sharing] : shard_->sites().types) {
     const SharedRange range{partition, type};
-    if (sharing.listed.empty() || !PreferenceListOf(*shard_, range).Owns(shard_->self)) continue;
+    if (shard_->sites().SharingOf(type) == nullptr || !PreferenceListOf(*shard_, range).Owns(shard_->self)) continue;
     for (const std::string& site : sharing.listed)
       through = std::min(through, Of(site, range).value_or(SiteCursor()).position.time);
   }

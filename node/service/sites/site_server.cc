@@ -147,6 +147,9 @@ SiteServer::Answer SiteServer::Serve(std::string site, peer::Request request) {
       return InRange(site, request.site_step(), [site](ShardSites* there, const peer::SiteStep& step) {
         return there->site_reaper.RunAtFirstOwner(site, step);
       });
+    case peer::Request::kSiteTableCall:
+      return AsResponse(
+          sites_->serve_table_call(std::move(site), std::move(*request.mutable_site_table_call()->mutable_call())));
     case peer::Request::kSiteHello:
       return sites_->On<peer::Response>(
           0, [contacts = contacts_, site](ShardSites*) { return AsResponse(contacts->StateFor(site)); });

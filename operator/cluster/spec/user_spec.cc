@@ -122,7 +122,7 @@ std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topolo
     if (ring != nullptr && !type.empty() && type != "tables" &&
         std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
       doubts.insert(fmt::format("the cluster has no bucket type {}", type));
-    for (const char* name : {"dynamodb.read", "dynamodb.write", "dynamodb.manage"}) {
+    for (const char* name : {"dynamodb.read", "dynamodb.write", "dynamodb.manage", "dynamodb.replicate"}) {
       if (!type.empty() && type != "tables" &&
           std::ranges::count(kube::ArrayAt(grant, "permissions"), json::value(name)) > 0)
         doubts.insert(fmt::format("{} needs a grant on the type tables", name));

@@ -12,17 +12,14 @@ import collections
 import concurrent.futures
 import contextlib
 import dataclasses
-import itertools
 import math
-import os
 import pathlib
 import random
-import signal
 import sys
 import threading
 import time
 
-from harness.regions import Node, Regions, ask, enter_namespaces, wait_until
+from harness.regions import Node, Regions, enter_namespaces, wait_until
 from harness.site_values import KINDS, NUMBERS_MAX, Key
 
 TYPES = ("siblings", "counters", "sets", "redis")
@@ -74,35 +71,10 @@ class Run:
             change.acknowledged = time.monotonic()
 
     def disturb(self, seconds: float) -> None:
-        end, sites = time.monotonic() + seconds, self._regions.sites
-        while (left := end - time.monotonic()) > 0:
-            links = self._random.sample(list(itertools.permutations(sites, 2)), self._random.choice((0, 0, 1, 2)))
-            node = self._random.choice(self._random.choice(list(sites.values())).nodes)
-            how = self._random.choice((None, None, signal.SIGKILL, signal.SIGTERM, signal.SIGSTOP))
-            self.faults.update(["cut"] * len(links) + ([how.name] if how else []))
-            self._regions.cut(links)
-            if how:
-                os.kill(node.pid, how)
-            time.sleep(min(left, self._random.uniform(1, min(20, seconds / 3))))
-            if how == signal.SIGSTOP:
-                os.kill(node.pid, signal.SIGCONT)
-            elif how:
-                node.kill()
-                node.start()
-            wait_until(node.is_ready)
-        self._regions.cut([])
+        self.faults.update(self._regions.disturb(self._random, seconds))
 
     def lose(self, site: str) -> None:
-        self._regions.cut((site, other) for other in self._regions.sites)
-        time.sleep(2)  # The length of the fault.
-        nodes, asked = self._regions.sites.pop(site).nodes, time.monotonic()
-        lag = min((other["lagMs"] / 1000 for other in ask(nodes[0], "/sites")["sites"] if other.get("lagMs") is not None), default=math.inf)
-        self._promised[site] = asked - lag
-        for node in nodes:
-            node.kill()
-        for cluster in self._regions.sites.values():
-            cluster.administer("site", "remove", site)
-        print(f"site {site} is lost with a lag of {lag:.1f} s", flush=True)
+        self._promised[site] = self._regions.lose(site)
 
     def judge(self) -> list[str]:
         wrong: list[str] = []

@@ -303,6 +303,18 @@ tests:
           - exp_labels: {namespace: shop, cluster: demo, site: us, severity: warning}
             exp_annotations: {summary: "Site us may lack writes that shop/demo acknowledged over five minutes ago"}
 
+  - name: a replica of a global table becomes stale
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_table_stale_replicas{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '0x5 1x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: DynamoReplicaStale, exp_alerts: []}
+      - eval_time: 10m
+        alertname: DynamoReplicaStale
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, severity: critical}
+            exp_annotations: {summary: "A global table of shop/demo is stale, and refuses its clients"}
+
   - name: the destination of the log of tables is down, and in another cluster only a node is cut off
     interval: 1m
     input_series:

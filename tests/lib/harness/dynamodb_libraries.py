@@ -25,7 +25,7 @@ def user(name: str, *permissions: str, table: str = "") -> Json:
 def require_signatures(cluster: Cluster, *others: Json) -> None:
     """Restarts the nodes with the user "app", who may do everything."""
     users = cluster.nodes[0].data_directory.parent / "users.yaml"
-    users.write_text(json.dumps({"users": [user("app", "read", "write", "manage"), *others]}))
+    users.write_text(json.dumps({"users": [user("app", "read", "write", "manage", "replicate"), *others]}))
     for node in cluster.nodes:
         node.options += ["--auth-users-file", str(users), "--auth-allow-plaintext", "true"]
     cluster.restart(cluster.nodes)

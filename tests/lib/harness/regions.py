@@ -7,12 +7,17 @@ port of each, and spreads its connections over the nodes.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
+import math
 import os
 import pathlib
+import random
+import signal
 import subprocess
 import sys
 import tempfile
+import time
 import urllib.request
 from collections.abc import Iterable, Sequence
 from typing import Any
@@ -98,6 +103,40 @@ class Regions(contextlib.ExitStack):
     def cut(self, links: Iterable[Sequence[str]]) -> None:
         """Drops the packets from the first site of each pair to the second, and no others."""
         shell("iptables -F cuts" + "".join(f"; iptables -A cuts -i {source} -o {target} -j DROP" for source, target in links))
+
+    def disturb(self, draw: random.Random, seconds: float) -> list[str]:
+        """Cuts links, and kills, stops or pauses one node at a time. Returns the faults."""
+        end, faults = time.monotonic() + seconds, list[str]()
+        while (left := end - time.monotonic()) > 0:
+            links = draw.sample(list(itertools.permutations(self.sites, 2)), draw.choice((0, 0, 1, 2)))
+            node = draw.choice(draw.choice(list(self.sites.values())).nodes)
+            how = draw.choice((None, None, signal.SIGKILL, signal.SIGTERM, signal.SIGSTOP))
+            faults += ["cut"] * len(links) + ([how.name] if how else [])
+            self.cut(links)
+            if how:
+                os.kill(node.pid, how)
+            time.sleep(min(left, draw.uniform(1, min(20, seconds / 3))))
+            if how == signal.SIGSTOP:
+                os.kill(node.pid, signal.SIGCONT)
+            elif how:
+                node.kill()
+                node.start()
+            wait_until(node.is_ready)
+        self.cut([])
+        return faults
+
+    def lose(self, site: str) -> float:
+        """The other sites remove it. Returns the monotonic time that its last lag has named."""
+        self.cut((site, other) for other in self.sites)
+        time.sleep(2)  # The length of the fault.
+        nodes, asked = self.sites.pop(site).nodes, time.monotonic()
+        lag = min((other["lagMs"] / 1000 for other in ask(nodes[0], "/sites")["sites"] if other.get("lagMs") is not None), default=math.inf)
+        for node in nodes:
+            node.kill()
+        for cluster in self.sites.values():
+            cluster.administer("site", "remove", site)
+        print(f"site {site} is lost with a lag of {lag:.1f} s", flush=True)
+        return float(asked - lag)
 
     def link_bytes(self) -> int:
         """Of the IP packets between sites, in both directions."""

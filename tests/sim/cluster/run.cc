@@ -458,7 +458,7 @@ void CountEvents(SimCluster& cluster, RunResult* result) {
 }
 
 RunResult RunSeed(uint64_t seed, const RunOptions& options) {
-  if (options.reduction.sites) return RunSites(seed, options);
+  if (options.reduction.sites) return options.reduction.tables ? RunReplicas(seed, options) : RunSites(seed, options);
   return options.reduction.storm ? RunStorm(seed, options) : Run(seed, options).Go();
 }
 

@@ -1,11 +1,12 @@
-// Runs one seed with two to five sites: each has the faults of an ordinary run, links fail, and sites come and go.
+// Runs one seed with several sites (faulty_sites.h), which come and go.
 #pragma once
 
 #include "tests/sim/cluster/run.h"
 
 namespace dynamo::sim {
 
-// Of the reduction only `sites` counts.
+// Of the reduction only `sites` and `tables` count. The sites share bucket types, or a global table.
 RunResult RunSites(uint64_t seed, const RunOptions& options);
+RunResult RunReplicas(uint64_t seed, const RunOptions& options);
 
 }  // namespace dynamo::sim

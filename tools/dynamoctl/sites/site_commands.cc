@@ -36,6 +36,8 @@ Status PrintSites(const Settings& settings, const admin::Sites& all) {
   for (const admin::Sites::Site& site : all.sites) {
     if (!site.message.empty()) out << fmt::format("{}: {}\n", site.name, site.message);
     for (const std::string& warning : site.warnings) out << fmt::format("{}: warning: {}\n", site.name, warning);
+    for (const admin::Sites::Table& table : site.tables)
+      out << fmt::format("{}: table {}: {}\n", site.name, table.name, admin::ReplicaText(table));
   }
   if (!all.removed.empty()) out << fmt::format("Removed: {}\n", fmt::join(all.removed, ", "));
   return {};
@@ -59,6 +61,8 @@ Status NameUnsharedTypes(const Settings& settings, admin::Client& client, const 
     for (const auto& type : topology.types) {
       if (all.SharersOf(type.name).empty()) names.push_back(type.name);
     }
+    if (!all.SharersOf("tables").empty())
+      *settings.err << "dynamoctl: tables without replicas are at no other site, and still take writes\n";
     if (!names.empty())
       *settings.err << fmt::format("dynamoctl: these bucket types are at no other site, and still take writes: {}\n",
                                    fmt::join(names, ", "));

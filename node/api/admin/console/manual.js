@@ -21,6 +21,7 @@ const kGuides = {
   redis: 'Redis clients',
   dynamodb: 'DynamoDB clients',
   'dynamodb-transactions': 'Transactions, streams',
+  'global-tables': 'Global tables',
   'dynamodb-import': 'Table import',
   'moving-data': 'Moving data',
   performance: 'Performance',

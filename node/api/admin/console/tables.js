@@ -24,6 +24,7 @@ function row(name, usage) {
     table.TableStatus !== 'ACTIVE' && table.TableStatus.toLowerCase(),
     indexesOf(table).length > 0 && plural(indexesOf(table).length, 'index', 'indexes'),
     table.StreamSpecification && 'stream',
+    table.Replicas && `also at ${table.Replicas.map((replica) => replica.RegionName).join(' and ')}`,
   ];
   return h(
     'tr',

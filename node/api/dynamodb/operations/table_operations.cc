@@ -2,11 +2,15 @@
 #include <boost/json/serialize.hpp>
 #include <functional>
 
+#include "common/base/text.h"
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/operations.h"
+#include "node/api/dynamodb/recovery/recovery_window.h"
 #include "node/api/dynamodb/table_changes.h"
 #include "node/api/dynamodb/table_description.h"
 #include "node/api/dynamodb/table_settings.h"
+#include "node/core/table/replication.h"
+#include "node/env/handler/replica_handler.h"
 
 namespace dynamo::dynamodb {
 namespace {
@@ -19,12 +23,45 @@ Answer Described(const Request& request, const Result<table::Definition>& defini
   return Wrapped("TableDescription", DescriptionOf(request, *definition));
 }
 
+bool IsProtected(Parameter settings) { return settings["DeletionProtectionEnabled"].flag(); }
+
+// nullptr: the table can be changed.
+const char* WhyInUse(const table::Definition& definition) {
+  if (StatusOf(definition) == table::State::kActive) return nullptr;
+  return StatusOf(definition) == table::State::kDeleting ? "deleted" : definition.replication ? "created" : "restored";
+}
+
+// As on AWS, a new replica has neither the tags nor the protections of its source.
+table::NewReplica NewReplicaOf(const table::Definition& source, std::string site) {
+  json::value settings = SettingsOf(source);
+  const bool is_protected = IsProtected(settings);
+  for (const char* name : {"Tags", "DeletionProtectionEnabled", "Restore"}) settings.get_object().erase(name);
+  DisableRecovery(&settings);
+  return {std::move(site), json::serialize(settings), is_protected};
+}
+
+Async<Result<table::Definition>> ChangeReplicas(Request* request) {
+  const Parameter change = (*request)["ReplicaUpdates"].elements().front();
+  if (Status may = request->Authorize(Permission::kReplicateTable, request->table_name()); !may)
+    co_return Fail(std::move(may.error()));
+  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/false);
+  if (!table) co_return Fail(table.error());
+  std::string site = ToLower(Trimmed(change[change["Create"] ? "Create" : "Delete"]["RegionName"].text()));
+  table::ReplicaHandler* const replicas = request->env->replicas;
+  if (!change["Create"]) co_return co_await replicas->Remove(*table, std::move(site), request->deadline);
+  Result<table::Definition> added =
+      co_await replicas->Add(*table, NewReplicaOf((*table)->definition, std::move(site)), request->deadline);
+  if (!added && added.error().code == Errc::kTooLarge)
+    co_return Refuse("LimitExceededException", added.error().message);
+  co_return added;
+}
+
 Status MarkDeleted(table::Definition* definition, json::value* settings) {
   // What a failed restore has left is not protected.
-  if (Parameter(*settings)["DeletionProtectionEnabled"].flag() && definition->state == table::State::kActive)
+  if (IsProtected(*settings) && definition->state == table::State::kActive)
     return Invalid(
         "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.");
-  definition->state = table::State::kDeleting;
+  table::BeginDeletion(definition);
   return {};
 }
 
@@ -53,15 +90,19 @@ Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionCh
     const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/true);
     if (!table) co_return Fail(table.error());
     table::Definition next = (*table)->definition;
-    if (next.state != table::State::kActive && request->operation != "DeleteTable") {
-      co_return Fail(Errc::kAlreadyExists,
-                     fmt::format("Attempt to change a resource which is still in use: Table is being {}: {}",
-                                 next.state == table::State::kDeleting ? "deleted" : "restored", next.name));
+    if (const char* const why = WhyInUse(next); why != nullptr && request->operation != "DeleteTable") {
+      co_return Fail(
+          Errc::kAlreadyExists,
+          fmt::format("Attempt to change a resource which is still in use: Table is being {}: {}", why, next.name));
     }
     json::value settings = SettingsOf(next);
     if (Status valid = change(&next, &settings); !valid) co_return Fail(std::move(valid.error()));
     next.settings = json::serialize(settings);
-    Result<table::Definition> stored = co_await request->tables->Replace(*table, std::move(next), request->deadline);
+    if (next.replication) next.replication->is_protected = IsProtected(settings);
+    Async<Result<table::Definition>> replace =
+        next.replication ? request->env->replicas->Replace(*table, std::move(next), request->deadline)
+                         : request->tables->Replace(*table, std::move(next), request->deadline);
+    Result<table::Definition> stored = co_await std::move(replace);
     if (stored || stored.error().code != Errc::kConflict || attempt == kChangeAttemptsMax) co_return stored;
   }
 }
@@ -110,6 +151,7 @@ Async<Answer> UpdateTable(Request* request) {
   if (Status may = CheckEncryption(*request, (*request)["SSESpecification"]); !may)
     co_return Fail(std::move(may.error()));
   if (Status valid = CheckTableUpdate(request->body); !valid) co_return Fail(std::move(valid.error()));
+  if ((*request)["ReplicaUpdates"]) co_return Described(*request, co_await ChangeReplicas(request));
   co_return Described(
       *request, co_await ChangeDefinition(request, std::bind_front(UpdateDefinition, request->body, request->now())));
 }

@@ -8,11 +8,19 @@
 #include <string_view>
 #include <tuple>
 #include <type_traits>
+#include <vector>
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
 
 namespace dynamo::table {
+
+// A list that another site sends. A byte can stand for a large element, so a longer list is malformed.
+template <class T, size_t kMax>
+struct Bounded : std::vector<T> {
+  static constexpr size_t kSizeMax = kMax;
+  using std::vector<T>::vector;
+};
 
 template <class T>
 bool IsEmptyField(const T& value) {
@@ -27,6 +35,8 @@ void WriteField(const T& value, ByteWriter& out) {
     out.Varint(static_cast<uint64_t>(value));
   } else if constexpr (std::is_same_v<T, Bytes>) {
     out.String(value);
+  } else if constexpr (requires { value.EncodeTo(out); }) {
+    value.EncodeTo(out);
   } else if constexpr (requires { T::Fields(value); }) {
     int seen = 0, left = 0;
     std::apply([&](const auto&... fields) { ((++seen, left = IsEmptyField(fields) ? left : seen), ...); },
@@ -49,6 +59,8 @@ void ReadField(ByteReader& in, T* value) {
     *value = static_cast<T>(in.Varint());
   } else if constexpr (std::is_same_v<T, Bytes>) {
     *value = in.String();
+  } else if constexpr (requires { T::DecodeFrom(in); }) {
+    *value = T::DecodeFrom(in);
   } else if constexpr (requires { T::Fields(*value); }) {
     int left = in.U8();
     std::apply([&](auto&... fields) { ((left-- > 0 ? ReadField(in, &fields) : void()), ...); }, T::Fields(*value));
@@ -56,7 +68,11 @@ void ReadField(ByteReader& in, T* value) {
   } else if constexpr (requires { value->has_value(); }) {
     if (in.U8() != 0) ReadField(in, &value->emplace());
   } else {
-    for (size_t left = in.Count(1); left > 0 && in.ok(); --left) ReadField(in, &value->emplace_back());
+    size_t left = in.Count(1);
+    if constexpr (requires { T::kSizeMax; }) {
+      if (left > T::kSizeMax) in.Invalidate();
+    }
+    for (; left > 0 && in.ok(); --left) ReadField(in, &value->emplace_back());
   }
 }
 

@@ -6,6 +6,17 @@
 #include "node/protocol/protocol_versions.h"
 
 namespace dynamo::table {
+namespace {
+
+void AddKeysOfReplica(const Table& table, const consistent::Call& call, std::vector<KeyName>* keys) {
+  const ReplicaId replica = table.schema().replica->id;
+  keys->push_back(table.layout.RecordOf(replica, call.group.partition));
+  for (const KeyName& name : call.keys) {
+    if (KindOf(name.bucket) == BucketKind::kItems) keys->push_back(table.layout.Grave(replica, name.key));
+  }
+}
+
+}  // namespace
 
 Async<Status> Catalog::CheckType() {
   if (Status serving = shard_->CheckServing(); !serving) co_return serving;
@@ -172,6 +183,12 @@ Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDef
   co_return reply.and_then(Decode<SwapDefinition::Reply>);
 }
 
+Async<> Catalog::RaiseClock() {
+  if (!CheckMembersSeal("")) co_return;
+  const Seal above_items{HighestClock(co_await calls_->SealAll({}))};
+  co_await calls_->SealEach({{kCatalogPartition, above_items}});
+}
+
 bool Catalog::IsCachedAfter(const Table& outdated) const {
   const TablePtr cached = Cached(outdated.definition.name);
   return cached != nullptr && cached->revision > outdated.revision;
@@ -212,6 +229,8 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     attempt.keys.reserve(1 + call->keys.size());
     attempt.keys.push_back(table->layout.Fence(call->group.partition));
     attempt.keys.insert(attempt.keys.end(), call->keys.begin(), call->keys.end());
+    if (table->schema().replica && NeedsReplica(static_cast<Verb>(arguments.front())))
+      AddKeysOfReplica(*table, *call, &attempt.keys);
     attempt.arguments.reserve(arguments.size() + table->revision_and_schema.size());
     attempt.arguments.append(arguments, 0, 1).append(table->revision_and_schema).append(arguments, 1);
     consistent::Reply reply = co_await calls_->Run(std::move(attempt));

@@ -41,6 +41,8 @@ class Catalog {
   // By their keys, the oldest first.
   Async<Result<std::map<Bytes, Task>>> Tasks(TimePoint deadline);
   Async<Result<std::optional<Definition>>> Swap(std::string name, SwapDefinition swap, TimePoint deadline);
+  // Precedes the activation of a table that was filled, so that no cut has it as active without its items (rule R4).
+  Async<> RaiseClock();
 
   // Adds the fence, the revision and the schema to a call on items, and repeats the call with a newer definition while
   // the fence refuses it. Without a majority, any owner answers a LEADER_READ. `index_id`: the call needs that index.

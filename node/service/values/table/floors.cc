@@ -1,15 +1,17 @@
 #include "node/service/values/table/floors.h"
 
+#include "node/core/table/replica_record.h"
 #include "node/service/base/range_scan.h"
 
 namespace dynamo::table {
 
 void Floors::OnObjectWritten(const PlacedKey& key) {
   const BucketKind kind = KindOf(key.key.bucket);
-  if (kind != BucketKind::kFences && kind != BucketKind::kFeeds && kind != BucketKind::kStream) return;
+  const bool is_of_feed = kind == BucketKind::kFences || kind == BucketKind::kFeeds;
+  if (!is_of_feed && kind != BucketKind::kStream && kind != BucketKind::kOutbox) return;
   if (deleting_.contains(key.position)) return;
-  KeyName floor = kind == BucketKind::kStream ? KeyName{key.key.bucket, KeyOfPrefix(PrefixOfKey(key.key.key))}
-                                              : calls_->layout().Fence(key.partition);
+  KeyName floor = is_of_feed ? calls_->layout().Fence(key.partition)
+                             : KeyName{key.key.bucket, KeyOfPrefix(PrefixOfKey(key.key.key))};
   const auto known = sequences_.find(floor);
   if (known != sequences_.end() && kind != BucketKind::kFences && key.key.key != floor.key) {
     if (key.key.key > known->second.floor) return;
@@ -42,22 +44,42 @@ Bytes Floors::NamesOf(const Bytes& bucket) const {
 Async<Status> Floors::FindSequences() {
   if (shard_->key_index.incomplete() > 0) co_return Fail(Errc::kUnavailable, "the key index is incomplete");
   const Layout layout = calls_->layout();
-  const auto is_here = [this](PartitionId partition) { return shard_->ShardOf(partition) == shard_->env.link->self(); };
   for (PartitionId partition = 0; partition < layout.partitions(); ++partition) {
-    if (is_here(partition)) due_.insert(layout.Fence(partition));
+    if (shard_->ShardOf(partition) == shard_->env.link->self()) due_.insert(layout.Fence(partition));
   }
-  // The buckets of all streams have names of one length, which end with the id.
-  const Bytes example = layout.Shard(0, 0).bucket;
-  const Bytes streams = NamesOf(example).substr(0, NamesOf(example).size() - sizeof(uint64_t));
-  for (Bytes begin = streams;;) {
-    const auto first = co_await shard_->env.storage->Scan(ColumnFamily::kNames, begin, EndOfPrefix(streams), 1, 1);
+  const Status found = co_await FindSequencesOf(BucketKind::kStream);
+  co_return found&& HasSharedTables(shard_->topology()) ? co_await FindSequencesOf(BucketKind::kOutbox) : found;
+}
+
+Async<Status> Floors::FindSequencesOf(BucketKind kind) {
+  const Layout layout = calls_->layout();
+  const auto is_here = [this](PartitionId partition) { return shard_->ShardOf(partition) == shard_->env.link->self(); };
+  // All these buckets have names of one length, which end with the id.
+  const Bytes example = layout.Bucket(kind, 0);
+  const Bytes all = NamesOf(example).substr(0, NamesOf(example).size() - sizeof(uint64_t));
+  for (Bytes begin = all;;) {
+    const auto first = co_await shard_->env.storage->Scan(ColumnFamily::kNames, begin, EndOfPrefix(all), 1, 1);
     if (!first || first->empty()) co_return first.map([](const auto&) {});
-    ByteReader rest(std::string_view(first->front().key).substr(streams.size()));
-    KeyName floor{layout.Shard(rest.U64(), 0).bucket, Bytes(rest.Raw(kPrefixBits / 8))};
+    ByteReader rest(std::string_view(first->front().key).substr(all.size()));
+    KeyName floor{layout.Bucket(kind, rest.U64()), Bytes(rest.Raw(kPrefixBits / 8))};
     begin = rest.ok() ? EndOfPrefix(NamesOf(floor.bucket) + floor.key) : first->front().key + '\0';
     if (rest.ok() && is_here(PartitionIn(floor.bucket, floor.key))) due_.insert(std::move(floor));
     co_await shard_->background_admission.Spend(BytesOf(*first));
   }
+}
+
+Result<Bytes> Floors::FloorIn(const PlacedKey& key, const Bytes& value) {
+  const BucketKind kind = KindOf(key.key.bucket);
+  if (kind == BucketKind::kFences) {
+    return DecodeFence(value).map([&](const Fence& fence) {
+      on_fence_(key.partition, fence);
+      return fence.Floor();
+    });
+  }
+  if (kind == BucketKind::kStream || value.empty()) return value;
+  return Decode<ReplicaRecord>(value).map([&](const ReplicaRecord& record) {
+    return calls_->layout().OutboxEntry(IdOf(key.key.bucket), key.partition, record.floor).key;
+  });
 }
 
 Async<Status> Floors::DeleteBelow(KeyName floor) {
@@ -69,14 +91,11 @@ Async<Status> Floors::DeleteBelow(KeyName floor) {
   if (!value) co_return Fail(value.error());
   if (!shard_->key_index.complete(key->partition)) co_return Fail(Errc::kUnavailable, "the key index is incomplete");
   const bool is_of_feed = KindOf(floor.bucket) == BucketKind::kFences;
-  const Result<Bytes> through = !is_of_feed ? value : DecodeFence(*value).map([&](const Fence& fence) {
-    on_fence_(key->partition, fence);
-    return fence.Floor();
-  });
+  const Result<Bytes> through = FloorIn(*key, *value);
   if (!through) co_return Fail(through.error());
   Range range{is_of_feed ? calls_->layout().Bucket(BucketKind::kFeeds) : floor.bucket, floor.key + '\0',
               EndOfPrefix(floor.key)};
-  // The floor of a stream is deleted with the stream.
+  // The floor of a stream or an outbox is deleted with it.
   if (!is_of_feed && through->empty()) {
     sequences_.erase(floor);
     co_return co_await DeleteRange(std::move(range));

@@ -1,8 +1,9 @@
-// Deletes this node's copies of the entries of feeds and the records of streams that lie below their floors.
+// Deletes this node's copies of the entries of feeds and outboxes, and of the records of streams, that lie below their
+// floors.
 //
 // The keys of such a *sequence* only ascend, so one decided object says which of them are gone: the fence of a feed,
-// and the shard's own key of a stream. Readers begin above the floor, so no tombstone is needed. An entry that arrives
-// late is stored like any object, and deleted again.
+// the replica's record of an outbox, and the shard's own key of a stream. Readers begin above the floor, so no
+// tombstone is needed. An entry that arrives late is stored like any object, and deleted again.
 #pragma once
 
 #include <map>
@@ -35,6 +36,10 @@ class Floors {
 
   Async<Result<Duration>> Turn();
   Async<Status> FindSequences();
+  // `kind`: its floor has the bare prefix as its key.
+  Async<Status> FindSequencesOf(BucketKind kind);
+  // The last key that is gone. `value`: of the object that has the floor.
+  Result<Bytes> FloorIn(const PlacedKey& key, const Bytes& value);
   // Where the key index has the keys of the bucket.
   Bytes NamesOf(const Bytes& bucket) const;
   // `floor`: the name of the object that has the floor.

@@ -15,31 +15,46 @@ PartitionId PartitionOf(const Layout& layout, const Lock& lock) {
 
 Async<Result<bool>> ResolveTransaction(TableCalls* calls, std::vector<Lock> locks, Decision wanted,
                                        TimePoint deadline) {
-  const Result<Decided> decided = co_await DecideTransaction(calls, locks.front().transaction, wanted, deadline);
+  const Result<Decided> decided = co_await DecideTransaction(calls, locks.front().transaction, {wanted}, deadline);
   if (!decided) co_return Fail(decided.error());
-  const Decision decision = DecisionOf(*decided);
-  if (decision == Decision::kPending) co_return false;
-  std::vector<consistent::Call> finishes;
-  for (const Lock& lock : locks)
-    finishes.push_back(Until(deadline, CallOfFinish(calls->layout(), lock, decision, StampOf(*decided))));
-  co_return (co_await calls->RunAll(std::move(finishes))).map([] { return true; });
+  if (decided->decision == Decision::kPending) co_return false;
+  co_return (co_await FinishAll(calls, std::move(locks), *decided, deadline)).map([] { return true; });
 }
 
 }  // namespace
 
-Async<Result<Decided>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted,
-                                         TimePoint deadline, Stamp stamp) {
-  consistent::Call call =
-      CallOn({calls->layout().StatusOf(transaction.token)}, Decide{transaction.attempt, wanted, UnlessZero(stamp)},
-             wanted == Decision::kPending ? peer::GroupCall::READ : peer::GroupCall::CHANGE);
+Async<Result<Decided>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decided wanted,
+                                         TimePoint deadline) {
+  const Decide decide{transaction.attempt, wanted.decision, UnlessZero(wanted.stamp), UnlessZero(wanted.time)};
+  consistent::Call call = CallOn({calls->layout().StatusOf(transaction.token)}, decide,
+                                 decide.wanted == Decision::kPending ? peer::GroupCall::READ : peer::GroupCall::CHANGE);
   co_return (co_await calls->Run(Until(deadline, std::move(call)))).and_then(Decode<Decided>);
 }
 
-consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision, Stamp stamp) {
-  DYNAMO_CHECK(decision != Decision::kPending);  // Rule 15.
+consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, const Decided& decided) {
+  DYNAMO_CHECK(decided.decision != Decision::kPending);  // Rule 15.
   const PartitionId partition = PartitionOf(layout, lock);
-  return CallOn({layout.Fence(partition), layout.Prepared(partition, lock.transaction.attempt, lock.item)},
-                Finish{lock.transaction.attempt, lock.item, decision == Decision::kCommitted, UnlessZero(stamp)});
+  std::vector<KeyName> keys{layout.Fence(partition), layout.Prepared(partition, lock.transaction.attempt, lock.item)};
+  if (lock.replica) keys.push_back(layout.RecordOf(*lock.replica, partition));
+  return CallOn(std::move(keys), Finish{lock.transaction.attempt, lock.item, decided.decision == Decision::kCommitted,
+                                        UnlessZero(decided.stamp), UnlessZero(decided.time)});
+}
+
+// A lock keeps its replica, so a second round is the last.
+Async<Status> FinishAll(TableCalls* calls, std::vector<Lock> locks, Decided decided, TimePoint deadline) {
+  while (!locks.empty()) {
+    std::vector<consistent::Call> finishes;
+    for (const Lock& lock : locks) finishes.push_back(Until(deadline, CallOfFinish(calls->layout(), lock, decided)));
+    const std::vector<consistent::Reply> replies = co_await calls->RunEach(std::move(finishes));
+    std::vector<Lock> left;
+    for (size_t i = 0; i < replies.size(); ++i) {
+      const Result<Finished> finished = replies[i].and_then(Decode<Finished>);
+      if (!finished) co_return Fail(finished.error());
+      if (finished->needs) left.emplace_back(locks[i]).replica = finished->needs;
+    }
+    locks = std::move(left);
+  }
+  co_return Status{};
 }
 
 Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted, TimePoint deadline) {

@@ -8,10 +8,13 @@
 
 namespace dynamo::table {
 
-// `calls` outlives these four. kPending decides nothing, and only asks. `stamp`: of a commit.
-Async<Result<Decided>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decision wanted,
-                                         TimePoint deadline, Stamp stamp = 0);
-consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, Decision decision, Stamp stamp = 0);
+consistent::Call CallOfFinish(const Layout& layout, const Lock& lock, const Decided& decided);
+
+// `calls` outlives these four. kPending decides nothing, and only asks.
+Async<Result<Decided>> DecideTransaction(TableCalls* calls, TransactionId transaction, Decided wanted,
+                                         TimePoint deadline);
+// The locks may name the wrong replica, or none.
+Async<Status> FinishAll(TableCalls* calls, std::vector<Lock> locks, Decided decided, TimePoint deadline);
 // Removes the locks of the transactions that are decided, and returns whether there were any.
 Async<Result<bool>> ResolveLocks(TableCalls* calls, std::vector<Lock> locks, Decision wanted, TimePoint deadline);
 // The locks are of one partition. kUnavailable: one has stayed for the timeout of a request.

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "node/core/table/procedures.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/values/table/backlog_limit.h"
 #include "node/service/values/table/floors.h"
@@ -159,7 +158,7 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   Surroundings surroundings{parts_->calls.layout()};
   Parts::PartitionJobs* const jobs = names.empty() ? nullptr : parts_->JobsOf(PrefixOfKey(names[0].key));
   if (jobs != nullptr) {
-    surroundings.feed_is_late = jobs->relay.cursor_delay() > Relay::kDelayMax;
+    surroundings.feed_delay = jobs->relay.cursor_delay();
     surroundings.reap_generation = shard_->generations.Of(PartitionIn(names[0].bucket, names[0].key));
     surroundings.waiters = jobs->locks.waiters();
   }
@@ -174,8 +173,14 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   }
   surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
   surroundings.backlog_max = parts_->backlog.PartitionMax();
+  if (life_ == 0 && !shard_->sites().name.empty()) life_ = shard_->env.random->Secret() | 1;
+  surroundings.life = life_;
+  surroundings.outbox_bytes_max = shard_->config->outbox_bytes_max;
+  surroundings.site_is_drained = shard_->sites().drained;
   consistent::Reply reply = RunProcedure(arguments, view, &surroundings);
 
+  if (surroundings.replica_news && on_replica_news_)
+    on_replica_news_(PartitionIn(names[0].bucket, names[0].key), *surroundings.replica_news);
   parts_->unpaid_sweep_bytes += surroundings.swept_bytes;
   if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
   if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
@@ -244,10 +249,10 @@ Async<Status> Tables::CreateType() {
     co_return Fail(Errc::kUnsupported,
                    "this cluster cannot have tables, because its bucket type tables is not consistent; if that type "
                    "has no keys, run dynamoctl type delete tables");
-  const uint32_t n_val = shard_->topology().MemberIds().size() < 3 ? 1 : 3;
+  const CreateBucketType create = CreationOfTablesType(shard_->topology());
   TopologyChange change;
-  change.operation_id = fmt::format("create-tables-{}", n_val);
-  change.what = CreateBucketType{kTablesType, {ConflictPolicy::kConsistent, n_val}};
+  change.operation_id = fmt::format("create-tables-{}", create.type.n_val);
+  change.what = create;
   const Result<uint64_t> epoch = co_await change_topology_(std::move(change));
   if (epoch) co_await shard_->WaitForEpoch(*epoch, shard_->ReplicaDeadline());
   if (HasTables(shard_->topology())) co_return Status{};

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 
+#include "node/core/table/procedures.h"
 #include "node/core/topology/topology_change.h"
 #include "node/core/version/restored_object.h"
 #include "node/env/handler/table_handler.h"
@@ -64,6 +65,12 @@ class Tables final : public TableHandler {
   // Creates the bucket type for tables if the cluster lacks it.
   Async<Status> EnsureType();
 
+  // For global tables. `listener` is called while a procedure runs, before its step is decided.
+  using ReplicaListener = std::function<void(PartitionId, const Surroundings::ReplicaNews&)>;
+  void WatchReplicas(ReplicaListener listener) { on_replica_news_ = std::move(listener); }
+  // Draws the ids that are 0.
+  void DrawIds(Schema* schema);
+
   // For backups: the ids of the active tables, and whether a restore has created them. The type of tables exists.
   Async<Result<std::map<uint64_t, bool>>> ActiveTables();
 
@@ -74,13 +81,14 @@ class Tables final : public TableHandler {
   void Review();
   Async<> PayForSweep(size_t bytes);
   Async<Status> CreateType();
-  void DrawIds(Schema* schema);
   // `error`: nullptr if there was none.
   void OnServed(Operation operation, const Error* error, TimePoint began);
 
   LocalShard* shard_;
   std::unique_ptr<Parts> parts_;
   ChangeTopology change_topology_;
+  ReplicaListener on_replica_news_;
+  uint64_t life_ = 0;
   bool started_ = false;
 };
 

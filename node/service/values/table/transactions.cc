@@ -78,7 +78,7 @@ class Transaction {
     turn_of_token_ = status->turn;
     Result<Transacted> done = co_await (only == status->home ? RunTogether() : RunWithLocks());
     // Another request may then have the token.
-    if (is_cancelled_) static_cast<void>(co_await DecideTransaction(calls_, claim, Decision::kCancelled, deadline_));
+    if (is_cancelled_) static_cast<void>(co_await DecideTransaction(calls_, claim, {Decision::kCancelled}, deadline_));
     co_return done;
   }
 
@@ -97,7 +97,7 @@ class Transaction {
     if (status->request_hash != hash_) co_return Transacted{Outcome::kOtherRequest};
     if (!status->committed) co_return Transacted{Outcome::kInProgress};
     id_.attempt = status->attempt;
-    stamp_ = status->stamp.value_or(0);
+    commit_ = DecisionIn(*status);
     co_return co_await ApplyAll(Outcome::kRepeated);
   }
 
@@ -185,10 +185,12 @@ class Transaction {
       DYNAMO_CHECK(std::ranges::all_of(writes_, [this](const TableWrite& each) {
         return each.write.part_of && each.write.part_of->transaction == id_;
       }));
-      // Rule R2.
-      for (const Result<Written>& result : results_) stamp_ = std::max(stamp_, result->prepared.value_or(0));
+      for (const Result<Written>& result : results_) {
+        commit_.stamp = std::max(commit_.stamp, result->prepared.value_or(0));  // Rule R2.
+        commit_.time = std::max(commit_.time, result->time.value_or(0));        // Rule G1.
+      }
       const Result<Decision> decision =
-          (co_await DecideTransaction(calls_, id_, Decision::kCommitted, deadline_, stamp_)).map(DecisionOf);
+          (co_await DecideTransaction(calls_, id_, commit_, deadline_)).map(&Decided::decision);
       if (decision == Decision::kCommitted) co_return co_await ApplyAll(Transacted::Outcome::kCommitted);
       // Rule 15: the transaction may have committed, so its locks are left to their leaders.
       if (!decision && decision.error().effect != Effect::kNone)
@@ -265,10 +267,12 @@ class Transaction {
 
   // Rule 18.
   Async<Result<Transacted>> ApplyAll(Transacted::Outcome outcome) {
-    std::vector<consistent::Call> finishes;
-    for (const KeyName& name : names_)
-      finishes.push_back(CallOfFinish(calls_->layout(), LockOf(id_, name), Decision::kCommitted, stamp_));
-    const Status applied = co_await calls_->RunAll(std::move(finishes));
+    std::vector<Lock> locks;
+    for (size_t i = 0; i < names_.size(); ++i) {
+      locks.push_back(LockOf(id_, names_[i]));
+      if (const auto& replica = writes_[i].table->schema().replica) locks.back().replica = replica->id;
+    }
+    const Status applied = co_await FinishAll(calls_, std::move(locks), commit_, kNoDeadline);
     if (!applied)
       co_return Fail(Errc::kTimeout,
                      "the transaction has committed, but is not yet applied: " + applied.error().message);
@@ -284,7 +288,7 @@ class Transaction {
       const std::optional<PartOf>& asked = writes_[i].write.part_of;
       if (asked && results_[i] && (asked->waits || results_[i]->outcome == Written::Outcome::kDone))
         drops.push_back(
-            RunDespiteOverload(CallOfFinish(calls_->layout(), LockOf(id_, names_[i]), Decision::kCancelled)));
+            RunDespiteOverload(CallOfFinish(calls_->layout(), LockOf(id_, names_[i]), {Decision::kCancelled})));
     }
     co_await AwaitAll(env_.scope, std::move(drops));
   }
@@ -297,7 +301,7 @@ class Transaction {
   std::vector<KeyName> names_;
   std::vector<Result<Written>> results_;  // kDone also for the writes that were not tried after a failure.
   TransactionId id_;
-  Stamp stamp_ = 0;    // Of the commit.
+  Decided commit_{Decision::kCommitted};
   uint64_t hash_ = 0;  // Of the request. 0: it has no token.
   std::optional<consistent::Version> turn_of_token_;
   std::optional<KeyLocks::Guard> turn_in_partition_;

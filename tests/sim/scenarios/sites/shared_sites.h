@@ -37,6 +37,7 @@ class SharedSites : public SiteGroup {
     config.service.object_cache_bytes = 0;
     config.service.site_timeout = 3s;
     config.runs_other_releases = false;
+    config.service.catches_up = setup.pulls;
     if (!setup.pulls) config.service.anti_entropy_interval = Duration(0);
     config.service.site_compare_interval = setup.compare_interval;
     for (int i = 0; i < setup.sites; ++i) {

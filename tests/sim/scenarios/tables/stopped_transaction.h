@@ -31,7 +31,7 @@ class StoppedTransaction {
   }
 
   table::Decision Decide(table::Decision wanted, uint64_t attempt = kAttempt) {
-    return table::DecisionOf(Must(table::Decode<table::Decided>(Send(table::Decide{attempt, wanted, stamp_}))));
+    return Must(table::Decode<table::Decided>(Send(table::Decide{attempt, wanted, stamp_}))).decision;
   }
   table::Transacted::Outcome Repeat() {
     return Must(cluster_->On(cluster_->tables().Transact({{cluster_->orders, write_}}, token_,

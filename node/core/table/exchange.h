@@ -1,0 +1,61 @@
+// The procedures by which one partition of a global table sends and receives items. docs/dev/global-tables.md has the
+// rules.
+#pragma once
+
+#include "node/core/table/exchange_calls.h"
+#include "node/core/table/item_writer.h"
+#include "node/core/table/own_replica.h"
+
+namespace dynamo::table {
+
+// Serves one call.
+class Exchange {
+ public:
+  // All outlive it. The schema is that of a global table, and the call's first key is the fence.
+  Exchange(consistent::View* view, Surroundings* surroundings, const Schema& schema, Fence& fence, ItemWriter* writer,
+           OwnReplica* replica)
+      : view_(view),
+        surroundings_(surroundings),
+        schema_(schema),
+        terms_(*schema.replica),
+        fence_(fence),
+        writer_(writer),
+        replica_(replica),
+        record_(replica->record()) {}
+
+  Result<std::optional<ReplicaRecord>> Serve(const Adopt& adopt);
+  Result<BatchRead> Serve(const ReadBatch& read);
+  Result<Arrived> Serve(Arrive arrive);
+  Result<ReplicaRecord> Serve(const Acknowledge& acknowledge);
+  Result<GravesPurged> Serve(const PurgeGraves& purge);
+
+ private:
+  void AdoptTerms();
+  void NoteSeeded();
+  void CheckWitness(const std::optional<Mark>& mark);
+
+  // Returns the mark before the batch has added anything.
+  Mark MarkAfter(const std::optional<Mark>& known) const;
+  Status AddOutbox(const ReadBatch& read, Batch* batch) const;
+  Status AddPage(bool only_hash, Batch* batch) const;
+  // The entries of the call's page, which is that of the mark's walk.
+  Result<std::vector<BatchEntry>> EntriesOfPage(const Mark& mark) const;
+
+  Status CheckWellFormed(const Batch& batch) const;
+  Result<Arrived::Outcome> Admit(const Arrive& arrive);
+  Result<bool> Wins(size_t item, const BatchEntry& entry) const;
+  Result<bool> AnyIsLocked(const Batch& batch) const;
+  // Returns how many entries have won.
+  Result<uint64_t> StoreEntries(std::vector<BatchEntry> entries);
+
+  consistent::View* view_;
+  Surroundings* surroundings_;
+  const Schema& schema_;
+  const ReplicaTerms& terms_;
+  Fence& fence_;
+  ItemWriter* writer_;
+  OwnReplica* replica_;
+  std::optional<ReplicaRecord>& record_;
+};
+
+}  // namespace dynamo::table

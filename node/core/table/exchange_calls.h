@@ -1,0 +1,138 @@
+// The arguments and replies of the procedures by which the replicas of a global table exchange items (exchange.h).
+//
+// Each call is fenced, and names `self`, this site's replica. kNotFound: the table no longer has that replica.
+#pragma once
+
+#include "node/core/table/calls.h"
+#include "node/core/table/item/codec.h"
+#include "node/core/table/replica_record.h"
+
+namespace dynamo::table {
+
+struct BatchEntry {
+  Bytes key;
+  WallMicros time = 0;
+  uint64_t hash = 0;  // Of a grave.
+  Item item = {};     // Empty: a grave.
+
+  ItemStamp stamp() const { return {time, item.empty() ? hash : HashOfItem(item), item.empty()}; }
+  static auto Fields(auto& self) { return std::tie(self.key, self.time, self.hash, self.item); }
+};
+
+// Stands for a page of the walk, which begins at the position of the mark that the batch continues.
+struct PageHash {
+  uint64_t hash = 0;
+  size_t bytes = 0;
+  std::optional<Bytes> through;  // As in consistent::Page.
+
+  static auto Fields(auto& self) { return std::tie(self.hash, self.bytes, self.through); }
+};
+
+struct Batch {
+  static constexpr size_t kKeysMax = 512;  // Of the outbox, and of a page.
+
+  std::optional<Mark> continues;
+  Mark mark;
+  std::optional<Mark> proof = {};  // The sender's mark of the receiver (rule G12).
+  uint64_t needed = 0;             // Rule G18.
+  WallMicros purged = 0;           // Rule G1.
+  bool opens_term = false;
+  Bounded<BatchEntry, 2 * kKeysMax> entries = {};
+  std::optional<PageHash> page = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.continues, self.mark, self.proof, self.needed, self.purged, self.opens_term, self.entries,
+                    self.page);
+  }
+};
+
+// Raises the fence to the replica's terms, and has the partition go by them. Returns the record, or nullopt while older
+// locks keep the partition from beginning (rule G3).
+struct Adopt {
+  static constexpr Verb kVerb = Verb::kAdopt;
+  using Reply = std::optional<ReplicaRecord>;
+
+  ReplicaId self = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.self); }
+};
+
+struct BatchRead {
+  Batch batch;
+  uint64_t end = 0, last_own = 0;  // As in ReplicaRecord.
+  bool may_walk = false;
+
+  static auto Fields(auto& self) { return std::tie(self.batch, self.end, self.last_own, self.may_walk); }
+};
+
+// Only reads. Its keys are those of the entries of the outbox that follow `known`. Its range, if it has one, is
+// RangeOfWalk. kUnavailable: the partition is stale, or does not list the receiver.
+struct ReadBatch {
+  static constexpr Verb kVerb = Verb::kReadBatch;
+  using Reply = BatchRead;
+
+  ReplicaId self = 0, receiver = 0;
+  size_t bytes_max = SIZE_MAX;  // Of the entries of the outbox, which end with the one that exceeds it.
+  bool hashes_page = false;
+  std::optional<Mark> known = {};
+  std::vector<uint64_t> ends = {};  // The position after each key.
+
+  static auto Fields(auto& self) {
+    return std::tie(self.self, self.receiver, self.bytes_max, self.hashes_page, self.known, self.ends);
+  }
+};
+
+struct Arrived {
+  // kOtherPage: the hash of the page differs. kOld: rule G12. kBusy: the partition's feed is late.
+  enum class Outcome : uint8_t { kAccepted, kOtherMark, kOtherPage, kOtherList, kOld, kLocked, kBusy, kStale };
+
+  Outcome outcome = Outcome::kAccepted;
+  uint64_t stored = 0;  // The entries that have won.
+  std::optional<Mark> mark = {};
+
+  static auto Fields(auto& self) { return std::tie(self.outcome, self.stored, self.mark); }
+};
+
+// Its keys are those of the entries, and its range is that of the hashed page. kInvalidArgument: an entry or a mark is
+// malformed.
+struct Arrive {
+  static constexpr Verb kVerb = Verb::kArrive;
+  using Reply = Arrived;
+
+  ReplicaId self = 0, sender = 0;
+  Batch batch;
+
+  static auto Fields(auto& self) { return std::tie(self.self, self.sender, self.batch); }
+};
+
+// Stores the mark with which a receiver has answered, and returns the record.
+struct Acknowledge {
+  static constexpr Verb kVerb = Verb::kAcknowledge;
+  using Reply = ReplicaRecord;
+
+  ReplicaId self = 0, receiver = 0;
+  std::optional<Mark> cursor;
+
+  static auto Fields(auto& self) { return std::tie(self.self, self.receiver, self.cursor); }
+};
+
+struct GravesPurged {
+  size_t bytes = 0;
+  bool has_early = false;  // A grave stays only because its time is in the future.
+  std::optional<Bytes> through;
+
+  static auto Fields(auto& self) { return std::tie(self.bytes, self.has_early, self.through); }
+};
+
+// Deletes the graves of the page that all receivers have, up to a position.
+struct PurgeGraves {
+  static constexpr Verb kVerb = Verb::kPurgeGraves;
+  using Reply = GravesPurged;
+
+  ReplicaId self = 0;
+  uint64_t position = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.self, self.position); }
+};
+
+}  // namespace dynamo::table

@@ -1,0 +1,88 @@
+#include "node/core/table/own_replica.h"
+
+#include "node/core/table/item/codec.h"
+
+namespace dynamo::table {
+
+Status CheckServes(ReplicaPhase phase) {
+  if (phase == ReplicaPhase::kActive) return {};
+  if (phase != ReplicaPhase::kStale) return Fail(Errc::kNotFound, "Requested resource not found");
+  return Fail({Errc::kUnavailable,
+               "this site's replica of the table is stale, because it has lost changes: use another site, delete this "
+               "replica, and add it again",
+               Effect::kNone});
+}
+
+Status OwnReplica::Read(ReplicaId id) {
+  const std::vector<KeyName>& names = view_->names();
+  const auto is_record = [](const KeyName& name) { return KindOf(name.bucket) == BucketKind::kOutbox; };
+  key_ = static_cast<size_t>(std::ranges::find_if(names, is_record) - names.begin());
+  if (key_ == names.size()) return Fail(MalformedRecord());
+  id_ = id;
+  return DecodeReplicaRecord(view_->ValueAt(key_), view_->Get(key_).timestamp, view_->version())
+      .map([this](std::optional<ReplicaRecord> record) { record_ = std::move(record); });
+}
+
+void OwnReplica::Save() {
+  if (!record_) return;
+  if (Bytes value = Encode(*record_); value != view_->ValueAt(key_)) view_->Put(view_->names()[key_], std::move(value));
+}
+
+// A replica that was seeded has a record in each partition.
+bool OwnReplica::IsStale(const ReplicaTerms& terms) const {
+  if (terms.phase == ReplicaPhase::kStale) return true;
+  return record_ ? record_->stale : terms.phase != ReplicaPhase::kJoining && !terms.sources.empty();
+}
+
+Status OwnReplica::CheckTakesWrites(const ReplicaTerms& terms) const {
+  if (Status serves = CheckServes(IsStale(terms) ? ReplicaPhase::kStale : terms.phase); !serves) return serves;
+  if (!surroundings_->site_is_drained) return {};
+  return Fail({Errc::kUnavailable, "this site is drained: write to the table at another site", Effect::kNone});
+}
+
+Result<std::optional<ItemStamp>> OwnReplica::StampOf(size_t item) const {
+  const Result<StoredItem> stored = DecodeStoredItem(view_->ValueAt(item));
+  if (!stored || key_ + item >= view_->names().size()) return Fail(MalformedRecord());
+  if (!stored->item.empty())
+    return ItemStamp{view_->Get(item).siblings.front().last_modified_us, HashOfItem(stored->item)};
+  const std::string_view grave = view_->ValueAt(key_ + item);
+  if (grave.empty()) return std::nullopt;
+  return Decode<Grave>(grave).map(
+      [](const Grave& found) { return std::optional(ItemStamp{found.time, found.hash, /*deleted=*/true}); });
+}
+
+Result<Replicated> OwnReplica::StampOfWrite(size_t item, bool expires) const {
+  const Result<std::optional<ItemStamp>> old = StampOf(item);
+  if (!old) return Fail(old.error());
+  if (expires && *old) return Replicated{(*old)->time, (*old)->hash};
+  const WallMicros earlier = *old ? (*old)->time : record_ ? record_->purged : 0;
+  return Replicated{std::max(view_->now(), earlier + 1), ItemStamp::kHashOfDeletion, *old && (*old)->deleted};
+}
+
+void OwnReplica::OnChange(const ItemChange& change, Origin origin) {
+  if (!record_) return;
+  const bool deletes = change.item.empty();
+  record_->CountChange(surroundings_->life);
+  if (origin == Origin::kHere || deletes) AddToOutbox(change);  // Rule G10.
+  if (origin == Origin::kHere) record_->last_own = record_->end;
+  KeyName grave = surroundings_->layout.Grave(id_, change.key);
+  if (deletes) {
+    record_->last_grave = record_->end;
+    view_->Put(std::move(grave), Encode(Grave{change.replicated->time, change.replicated->hash, record_->end}));
+  } else if (change.replicated->replaces_grave) {
+    view_->PutTombstone(std::move(grave));
+  }
+}
+
+void OwnReplica::AddToOutbox(const ItemChange& change) {
+  const OutboxEntry entry{change.key, change.item.size()};
+  record_->end += entry.length();
+  view_->Put(surroundings_->layout.OutboxEntry(id_, PartitionIn(change.bucket, change.key), record_->end),
+             Encode(entry));
+  // Rule G8. The later half stays for the receivers that keep up.
+  if (const uint64_t most = surroundings_->outbox_bytes_max; record_->end - record_->floor > most)
+    record_->floor = record_->end - most / 2;
+  surroundings_->replica_news = {id_, record_->end};
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,190 @@
+#include "node/core/table/replication.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "common/base/site_name.h"
+#include "node/core/table/item/codec.h"
+
+namespace dynamo::table {
+namespace {
+
+// With replicas whose removal is not known yet.
+constexpr size_t kListedReplicasMax = 4 * kSitesMax;
+constexpr size_t kIndexesMax = 25, kKeyAttributesMax = 8, kIncludedMax = 100;
+
+Index WithoutState(const Index& index) {
+  return {0, index.name, index.global, index.key, index.projects_all, index.included};
+}
+
+uint64_t HashOfList(const Shared& shared) {
+  uint64_t hash = HashOf(Encode(shared.removed)).low;
+  for (const ListedReplica& replica : shared.replicas) hash = HashOf(Encode(replica.id), hash).low;
+  return hash;
+}
+
+bool IsValidKey(const KeySchema& key, size_t attributes_max) {
+  const auto is_valid = [](const KeyAttribute& attribute) {
+    return !attribute.name.empty() && IsScalar(attribute.type);
+  };
+  return !key.empty() && key.size() <= attributes_max && !key.front().sorts && std::ranges::all_of(key, is_valid) &&
+         std::ranges::is_sorted(key, {}, &KeyAttribute::sorts);
+}
+
+bool IsValidIndex(const Index& index, const KeySchema& of_table) {
+  if (!IsValidName(index.name) || index.included.size() > kIncludedMax || Encode(index) != Encode(WithoutState(index)))
+    return false;
+  if (index.global) return IsValidKey(index.key, kKeyAttributesMax);
+  // Its entries are in the partition of their items.
+  return IsValidKey(index.key, 2) && index.key.back().sorts && Encode(index.key.front()) == Encode(of_table.front());
+}
+
+bool IsOlder(const ListedReplica& a, const ListedReplica& b) { return std::tie(a.rank, a.id) < std::tie(b.rank, b.id); }
+
+void Reshape(const Shape& shape, Schema* schema) {
+  schema->ttl_attribute = shape.ttl_attribute;
+  for (Index& index : schema->indexes) {
+    const auto wanted = std::ranges::find(shape.indexes, index.name, &Index::name);
+    if (index.global && (wanted == shape.indexes.end() || Encode(*wanted) != Encode(WithoutState(index))))
+      index.state = State::kDeleting;
+  }
+  // An index with the name of one that is being deleted is added later.
+  for (const Index& index : shape.indexes) {
+    if (index.global && std::ranges::count(schema->indexes, index.name, &Index::name) == 0)
+      schema->indexes.push_back(index);
+  }
+}
+
+}  // namespace
+
+Shape ShapeOf(const Schema& schema) {
+  Shape shape{0, {}, schema.ttl_attribute};
+  for (const Index& index : schema.indexes) {
+    if (index.state != State::kDeleting) shape.indexes.push_back(WithoutState(index));
+  }
+  std::ranges::sort(shape.indexes, {}, &Index::name);
+  return shape;
+}
+
+bool HasShape(const Schema& schema, const Shape& shape) {
+  Shape own = ShapeOf(schema);
+  own.number = shape.number;
+  return Encode(own) == Encode(shape);
+}
+
+uint64_t HashOfShared(const Shared& shared) { return HashOf(Encode(shared.shape), HashOfList(shared)).low; }
+
+Status CheckShared(const Shared& shared, const KeySchema& key) {
+  std::set<ReplicaId> ids(shared.removed.begin(), shared.removed.end());
+  const auto is_valid = [&ids](const ListedReplica& replica) {
+    return replica.id != 0 && ids.insert(replica.id).second && CheckSiteName(replica.site) &&
+           replica.phase <= ReplicaPhase::kStale && replica.rank < UINT32_MAX;
+  };
+  const std::vector<Index>& indexes = shared.shape.indexes;
+  if (shared.replicas.size() <= kListedReplicasMax && shared.removed.size() <= 2 * kRemovedReplicasMax &&
+      std::ranges::all_of(shared.replicas, is_valid) && shared.shape.number < UINT32_MAX &&
+      indexes.size() <= kIndexesMax &&
+      std::ranges::adjacent_find(indexes, std::greater_equal(), &Index::name) == indexes.end() &&
+      std::ranges::all_of(indexes, [&key](const Index& index) { return IsValidIndex(index, key); }))
+    return {};
+  return Fail(Errc::kInvalidArgument, "the list of replicas or the indexes are malformed");
+}
+
+Result<Definition> AsNewReplica(const Definition& offered, ReplicaId self, const std::string& site, WallMicros now) {
+  const KeySchema& key = offered.schema.key;
+  const std::optional<Stream>& stream = offered.schema.stream;
+  if (!IsValidName(offered.name) || offered.schema.id == 0 || !IsValidKey(key, 2) ||
+      (key.size() == 2 && !key.back().sorts) || !offered.replication || offered.replication->shared.replicas.empty() ||
+      (stream && (stream->shards < 1 || stream->shards > Stream::kShardsMax)))
+    return Fail(Errc::kInvalidArgument, "the definition of the table is malformed");
+  const Shared& shared = offered.replication->shared;
+  if (Status valid = CheckShared(shared, key); !valid) return Fail(std::move(valid.error()));
+
+  Definition definition{offered.name, {offered.schema.id, key, shared.shape.indexes, shared.shape.ttl_attribute}};
+  definition.state = State::kCreating;
+  definition.settings = offered.settings;
+  if (stream && stream->state != State::kDeleting) {
+    definition.latest_stream_label = LabelOfStream(now);
+    definition.schema.stream = {
+        0, definition.latest_stream_label, stream->has_old_images, stream->has_new_images, stream->shards, now};
+  }
+  Replication& replication = definition.replication.emplace(self);
+  MergeShared(shared, &replication);
+  for (const ListedReplica& source : shared.replicas) replication.sources.push_back(source.id);
+  replication.shared.replicas.push_back({self, site, replication.shared.replicas.back().rank + 1});
+  return definition;
+}
+
+void MergeShared(const Shared& heard, Replication* replication) {
+  Shared& own = replication->shared;
+  for (const ListedReplica& replica : heard.replicas) {
+    if (own.Find(replica.id) == nullptr && !std::ranges::binary_search(own.removed, replica.id))
+      own.replicas.insert(std::ranges::upper_bound(own.replicas, replica, IsOlder), replica);
+  }
+  for (const ReplicaId id : heard.removed) RemoveReplica(id, replication);
+  // Two shapes have one number if the oldest replica was lost after a change.
+  if (std::pair(heard.shape.number, Encode(heard.shape)) > std::pair(own.shape.number, Encode(own.shape)))
+    own.shape = heard.shape;
+}
+
+void RemoveReplica(ReplicaId id, Replication* replication) {
+  std::vector<ReplicaId>& removed = replication->shared.removed;
+  if (const auto next = std::ranges::lower_bound(removed, id); next == removed.end() || *next != id)
+    removed.insert(next, id);
+  if (id != replication->self)
+    std::erase_if(replication->shared.replicas, [id](const ListedReplica& replica) { return replica.id == id; });
+}
+
+void SetPhase(ReplicaId id, ReplicaPhase phase, Replication* replication) {
+  for (ListedReplica& replica : replication->shared.replicas) {
+    if (replica.id == id) replica.phase = phase;
+  }
+}
+
+void Conclude(Definition* definition) {
+  if (definition->state == State::kDeleting) return;
+  const Replication& replication = *definition->replication;
+  const ReplicaPhase phase = replication.phase();
+  if (replication.shared.replicas.size() > 1 &&
+      !std::ranges::binary_search(replication.shared.removed, replication.self))
+    return Reshape(replication.shared.shape, &definition->schema);
+  if (definition->state == State::kCreating || phase == ReplicaPhase::kLeaving) definition->state = State::kDeleting;
+  if (definition->state != State::kDeleting) definition->replication.reset();
+}
+
+void BeginDeletion(Definition* definition) {
+  std::optional<Replication>& replication = definition->replication;
+  const bool drains =
+      replication && definition->state == State::kActive && replication->phase() != ReplicaPhase::kStale;
+  if (drains) return SetPhase(replication->self, ReplicaPhase::kLeaving, &*replication);
+  definition->state = State::kDeleting;
+}
+
+Error TooManyGlobalTables() {
+  return {Errc::kTooLarge, fmt::format("Subscriber limit exceeded: There is a limit of {} global tables at a site",
+                                       CatalogHead::kGlobalTablesMax)};
+}
+
+Status NoteReplication(Revision revision, Definition* definition, CatalogHead* head) {
+  std::optional<ReplicaTerms>& terms = definition->schema.replica;
+  const uint64_t id = definition->schema.id;
+  std::erase_if(head->global, [id](const CatalogHead::Global& listed) { return listed.table == id; });
+  if (!definition->replication) {
+    terms.reset();
+    return {};
+  }
+  const Replication& replication = *definition->replication;
+  ReplicaTerms next{
+      replication.self,   replication.phase(), terms ? terms->revision : 0, HashOfList(replication.shared), {},
+      replication.sources};
+  for (const ListedReplica& replica : replication.shared.replicas) {
+    if (replica.id != replication.self) next.others.push_back(replica.id);
+  }
+  if (!terms || Encode(next) != Encode(*terms)) next.revision = revision;
+  terms = std::move(next);
+  if (definition->state != State::kDeleting) head->global.push_back({id, revision});
+  return head->global.size() <= CatalogHead::kGlobalTablesMax ? Status() : Fail(TooManyGlobalTables());
+}
+
+}  // namespace dynamo::table

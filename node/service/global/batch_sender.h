@@ -1,0 +1,104 @@
+// Sends one partition of a global table to one other replica, from the partition's leader (rules G7 to G9).
+//
+// Batches of the outbox do not wait for the answers to earlier ones. A batch with a page of a walk travels alone.
+#pragma once
+
+#include <deque>
+
+#include "node/service/global/global_context.h"
+#include "node/service/values/table/leader_job.h"
+
+namespace dynamo::table {
+
+// What the senders of one partition have in common.
+struct Outbox {
+  uint64_t table = 0;
+  ReplicaId self = 0;
+  PartitionId partition = 0;
+  std::optional<Ballot> term = {};  // In which the senders have begun. nullopt: they rest.
+  uint64_t end = 0;                 // No entry of this term follows it.
+  uint64_t appends = 0;             // Counts the calls that have raised `end`.
+  // Gets the record after each change that a sender has made.
+  std::function<void(const ReplicaRecord&)> on_record = {};
+};
+
+class BatchSender {
+ public:
+  // Both outlive it.
+  BatchSender(GlobalContext* context, Outbox* outbox, const ListedReplica& receiver);
+
+  // In each term, before all other calls.
+  void Begin(const std::optional<Mark>& cursor);
+  // Precedes the rise of the outbox's end.
+  void OnAppended();
+  // Sends a batch even if it is empty, to hear the receiver's mark.
+  void Probe();
+  // Call it once a second.
+  void Review();
+  // The receiver is no longer listed.
+  void Retire() { retired_ = true; }
+  // It may be destroyed.
+  bool idle() const { return !job_.running() && in_flight_ == 0 && !awaits_walk_; }
+
+  // The receiver's last answer.
+  const std::optional<Mark>& answered() const { return answered_; }
+  // What clients of the partition have written here before this time has arrived.
+  TimePoint through() const { return through_; }
+  const std::string& error() const { return error_; }
+
+ private:
+  struct Sample {
+    TimePoint time;
+    uint64_t last_own = 0;
+  };
+  // What is known of a batch while it travels.
+  struct Sent {
+    uint64_t number = 0;
+    Mark mark;
+    size_t entries = 0;
+    bool has_page = false, has_hash = false;
+  };
+
+  bool works() const;
+  bool HasNews() const;
+  Async<Result<Duration>> Turn();
+  Async<Status> StoreCursor(TablePtr table);
+  Async<Result<Duration>> SendNext(TablePtr table);
+  // Adds the keys that follow the known mark to the call, and returns the size of their items. Both outlive the call.
+  Async<Result<size_t>> ListOutbox(TablePtr table, ReadBatch* read, std::vector<KeyName>* keys);
+  Async<> AwaitTurnToWalk();
+  Async<> AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, ValueRoom::Share room);
+  void OnAnswer(const Sent& sent, const Arrived& arrived);
+  void OnFailure(const Error& error);
+  void AddSample(Sample sample);
+
+  GlobalContext* context_;
+  LocalShard* shard_;
+  Outbox* outbox_;
+  const ReplicaId receiver_;
+  const std::string site_;
+  const GlobalContext::Counters counters_;
+
+  std::optional<Mark> known_;  // The next batch continues it.
+  std::optional<Mark> answered_;
+  uint64_t sent_ = 0, last_answer_ = 0;  // The numbers of batches.
+  size_t in_flight_ = 0;
+  bool holds_ = false;  // The batches that travel may be refused, so the next one waits, and continues `answered_`.
+  bool probes_ = false, opens_term_ = false, retired_ = false;
+  bool has_failed_ = false;  // Batches are empty until one is accepted.
+  TimePoint probe_at_{}, try_at_{};
+  Backoff backoff_{std::chrono::milliseconds(50), std::chrono::seconds(2)};
+  std::string error_;
+  std::optional<TimePoint> store_at_;  // `answered_` is not the stored cursor.
+  size_t keys_max_ = Batch::kKeysMax, room_wanted_ = 0;
+
+  bool may_walk_ = false, hashes_ = true, awaits_walk_ = false;
+  std::optional<ValueRoom::Share> walk_room_;
+  size_t unpaid_walk_bytes_ = 0;
+
+  std::deque<Sample> samples_;  // Of the reads that the receiver has not reached.
+  TimePoint through_ = kSinceEver;
+  LeaderJob job_;
+};
+
+}  // namespace dynamo::table

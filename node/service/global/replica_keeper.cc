@@ -1,0 +1,151 @@
+#include "node/service/global/replica_keeper.h"
+
+#include "node/core/table/replication.h"
+#include "node/env/async/task_group.h"
+#include "node/service/global/survey.h"
+
+namespace dynamo::table {
+namespace {
+
+// The first source of a replica becomes one itself only after the invitation.
+constexpr WallMicros kSourceAwaitedMicros = 30'000'000;
+
+std::vector<TablePtr> TablesOf(const GlobalContext& context) {
+  std::vector<TablePtr> tables;
+  for (const auto& [id, table] : context.all()) tables.push_back(table);
+  return tables;
+}
+
+bool HasEnded(ReplicaPhase phase, const ReplicaProgress& progress) {
+  if (phase == ReplicaPhase::kJoining) return progress.seeded;
+  return progress.is_quiet && std::ranges::all_of(progress.others, &ReplicaProgress::Toward::proved);
+}
+
+// `surveyed`: the terms under which the phase has ended.
+Status EndPhase(const ReplicaTerms& surveyed, Definition* definition) {
+  Replication& replication = *definition->replication;
+  if (replication.phase() != surveyed.phase) return {};
+  if (surveyed.phase == ReplicaPhase::kJoining) {
+    SetPhase(replication.self, ReplicaPhase::kActive, &replication);
+    definition->state = State::kActive;
+  } else if (definition->schema.replica->revision == surveyed.revision) {
+    definition->state = State::kDeleting;
+  }
+  return {};
+}
+
+}  // namespace
+
+ReplicaKeeper::ReplicaKeeper(GlobalContext* context)
+    : context_(context),
+      shard_(context->shard),
+      job_(context->calls, &context->failures, kCatalogPartition, [this] { return Turn(); }) {}
+
+void ReplicaKeeper::Review() {
+  if (!context_->all().empty()) job_.Wake();
+}
+
+Async<Result<Duration>> ReplicaKeeper::Turn() {
+  if (Status read = co_await context_->Refresh(); !read) co_return Fail(std::move(read.error()));
+  std::vector<Async<Status>> work;
+  for (const TablePtr& table : TablesOf(*context_)) {
+    const Status followed = co_await Apply(table, std::bind_front(&ReplicaKeeper::FollowTopology, this));
+    if (!followed) co_return Fail(followed.error());
+  }
+  for (const std::string& site : context_->links->reachable) work.push_back(GreetSite(site));
+  work.push_back(EndPhases());
+  for (const Status& done : co_await AwaitAll(shard_->env.scope, std::move(work))) {
+    if (!done) co_return Fail(done.error());
+  }
+  co_return Job::kUntilWoken;
+}
+
+Async<Status> ReplicaKeeper::Apply(TablePtr table, GlobalContext::Change change) {
+  Definition next = table->definition;
+  if (Status valid = change(&next); !valid) co_return valid;
+  Conclude(&next);
+  if (Encode(next) == Encode(table->definition)) co_return Status{};
+  const Result<Definition> stored = co_await context_->ChangeDefinition(table, std::move(change), kNoDeadline);
+  co_return stored || stored.error().code == Errc::kNotFound ? Status() : Fail(stored.error());
+}
+
+// A site that is not listed for tables is not removed, because this topology may be an old one.
+Status ReplicaKeeper::FollowTopology(Definition* definition) const {
+  const Sites& sites = shard_->sites();
+  Replication& replication = *definition->replication;
+  for (const ListedReplica& other : std::vector(replication.shared.replicas)) {
+    if (other.id == replication.self) continue;
+    if (other.site == sites.name || sites.HasRemoved(kTablesType, other.site)) {
+      RemoveReplica(other.id, &replication);
+    } else if (sites.IsStaleFor(other.site)) {
+      SetPhase(replication.self, ReplicaPhase::kStale, &replication);
+    }
+  }
+  return {};
+}
+
+Async<Status> ReplicaKeeper::GreetSite(std::string site) {
+  Greet greet;
+  std::vector<std::pair<TablePtr, ListedReplica>> asked;
+  for (const auto& [id, table] : context_->all()) {
+    const Shared& shared = table->definition.replication->shared;
+    for (const ListedReplica& other : shared.replicas) {
+      if (other.site != site || asked.size() == Greet::Reply::kSizeMax) continue;
+      greet.replicas.push_back({RouteTo(*table, other.id), HashOfShared(shared)});
+      asked.emplace_back(table, other);
+    }
+  }
+  if (asked.empty() || shard_->sites().HasRemoved(kTablesType, site)) co_return Status{};
+  const auto answers = co_await context_->Ask(site, greet, shard_->Now() + shard_->config->site_timeout / 4);
+  if (!answers || answers->size() != asked.size()) co_return Fail(answers ? MalformedRecord() : answers.error());
+  Status all;
+  for (size_t i = 0; i < asked.size(); ++i) {
+    if (Status done = co_await OnGreeted(asked[i].first, asked[i].second, (*answers)[i]); !done) all = std::move(done);
+  }
+  co_return all;
+}
+
+Async<Status> ReplicaKeeper::OnGreeted(TablePtr table, ListedReplica other, Greeted greeted) {
+  using enum Greeted::Finding;
+  const Definition& own = table->definition;
+  if (greeted.finding > kCallerRemoved || greeted.phase > ReplicaPhase::kStale) co_return Fail(MalformedRecord());
+  if (greeted.finding == kGone && own.state == State::kCreating &&
+      !AreApart(own.created_us, shard_->CorrectedWallTime(), kSourceAwaitedMicros))
+    co_return Status{};
+  Result<Shared> heard;
+  if (greeted.finding == kDiffers) {
+    const Tell tell{RouteTo(*table, other.id), Tell::Kind::kMerge, own.replication->shared};
+    heard = co_await context_->Ask(other.site, tell, context_->calls->NewDeadline());
+  }
+  const Status valid = heard.and_then([&own](const Shared& shared) { return CheckShared(shared, own.schema.key); });
+  if (!valid) co_return valid;
+  GlobalContext::Change change = [id = other.id, greeted, heard = *std::move(heard)](Definition* definition) {
+    Replication* const replication = &*definition->replication;
+    if (greeted.finding == kGone || greeted.finding == kCallerRemoved) {
+      RemoveReplica(greeted.finding == kGone ? id : replication->self, replication);
+    } else if (replication->shared.Find(id) != nullptr) {
+      SetPhase(id, greeted.phase, replication);
+      if (greeted.finding == kDiffers) MergeShared(heard, replication);
+    }
+    return Status();
+  };
+  co_return co_await Apply(std::move(table), std::move(change));
+}
+
+Async<Status> ReplicaKeeper::EndPhases() {
+  std::vector<TablePtr> tables = TablesOf(*context_);
+  std::erase_if(tables, [](const TablePtr& table) {
+    const ReplicaPhase phase = table->schema().replica->phase;
+    return phase != ReplicaPhase::kJoining && phase != ReplicaPhase::kLeaving;
+  });
+  const std::vector<ReplicaProgress> progress = co_await Survey(context_->calls, tables);
+  for (size_t i = 0; i < tables.size(); ++i) {
+    const ReplicaTerms& terms = *tables[i]->schema().replica;
+    if (!HasEnded(terms.phase, progress[i])) continue;
+    if (terms.phase == ReplicaPhase::kJoining) co_await context_->catalog->RaiseClock();
+    if (Status ended = co_await Apply(tables[i], std::bind_front(EndPhase, terms)); !ended) co_return ended;
+  }
+  co_return Status{};
+}
+
+}  // namespace dynamo::table

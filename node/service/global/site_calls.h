@@ -1,0 +1,94 @@
+// The calls between the sites of global tables, and their replies. Each call begins with its SiteVerb.
+#pragma once
+
+#include "node/core/table/exchange_calls.h"
+
+namespace dynamo::table {
+
+enum class SiteVerb : uint8_t { kSendBatch, kGreet, kTell, kInvite, kLeave };
+
+// Of all calls but batches. A definition has at most about 60 KiB.
+inline constexpr size_t kSiteCallBytesMax = 128u << 10;
+
+// Names the two replicas of a call.
+struct Route {
+  uint64_t table = 0;
+  ReplicaId from = 0, to = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.table, self.from, self.to); }
+};
+
+struct SendBatch {
+  static constexpr SiteVerb kVerb = SiteVerb::kSendBatch;
+  using Reply = Arrived;
+
+  Route route;
+  uint32_t partition = 0;
+  Batch batch;
+
+  static auto Fields(auto& self) { return std::tie(self.route, self.partition, self.batch); }
+};
+
+struct Greeted {
+  // kGone: the site does not have the replica, and never will again. kCallerRemoved: the site has removed the caller's.
+  enum class Finding : uint8_t { kSame, kDiffers, kGone, kCallerRemoved };
+
+  Finding finding = Finding::kSame;
+  ReplicaPhase phase = ReplicaPhase::kJoining;
+
+  static auto Fields(auto& self) { return std::tie(self.finding, self.phase); }
+};
+
+// Asks for each replica whether it exists, and has the caller's list and shape.
+struct Greet {
+  static constexpr SiteVerb kVerb = SiteVerb::kGreet;
+  using Reply = Bounded<Greeted, 4 * CatalogHead::kGlobalTablesMax>;
+
+  struct One {
+    Route route;
+    uint64_t hash = 0;  // HashOfShared.
+
+    static auto Fields(auto& self) { return std::tie(self.route, self.hash); }
+  };
+  Bounded<One, Reply::kSizeMax> replicas;
+
+  static auto Fields(auto& self) { return std::tie(self.replicas); }
+};
+
+// Returns what the receiver has afterwards.
+struct Tell {
+  static constexpr SiteVerb kVerb = SiteVerb::kTell;
+  using Reply = Shared;
+  // kPropose merges only a shape that has the next number. kCheck merges nothing, and fails unless the receiver's site
+  // admits a replica at `site`.
+  enum class Kind : uint8_t { kMerge, kPropose, kCheck };
+
+  Route route;
+  Kind kind = Kind::kMerge;
+  Shared shared;
+  std::string site = {};
+
+  static auto Fields(auto& self) { return std::tie(self.route, self.kind, self.shared, self.site); }
+};
+
+// Creates a replica. The site has it before any list names it, so a listed replica that is absent is gone for good.
+struct Invite {
+  static constexpr SiteVerb kVerb = SiteVerb::kInvite;
+  using Reply = ListedReplica;
+
+  Definition table;
+
+  static auto Fields(auto& self) { return std::tie(self.table); }
+};
+
+// Has the receiver delete its replica. Returns the replica's phase.
+struct Leave {
+  static constexpr SiteVerb kVerb = SiteVerb::kLeave;
+  using Reply = ReplicaPhase;
+
+  Route route;
+
+  static auto Fields(auto& self) { return std::tie(self.route); }
+};
+
+}  // namespace dynamo::table
