@@ -92,7 +92,8 @@ class Bench:
 
 def compare_other_tables(binaries: pathlib.Path, old: pathlib.Path) -> bool:
     with contextlib.ExitStack() as running:
-        subjects = [running.enter_context(backup_log.filled(each, binaries, f"127.0.{64 + i}", backup_log.KEYS)) for i, each in enumerate((binaries, old))]
+        networks = ((binaries, "127.0.64"), (old, "127.0.65"))
+        subjects = [running.enter_context(backup_log.filled(programs, binaries, network, backup_log.KEYS)) for programs, network in networks]
         costs: list[list[float]] = [[], []]
         for turn in range(50):
             which = (turn + turn // 2) % 2

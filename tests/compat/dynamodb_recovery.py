@@ -8,7 +8,6 @@ Needs micromamba, which installs OpenTofu and AWS's provider from conda-forge in
 
 from __future__ import annotations
 
-import json
 import pathlib
 import sys
 import tempfile
