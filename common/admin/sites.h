@@ -12,7 +12,7 @@ namespace dynamo::admin {
 struct Sites {
   // A global table that has a replica at a site.
   struct Table {
-    // "replicating", "comparing", "seeding", "leaving", "stale" or "stale here".
+    // "replicating", "comparing", "waiting", "seeding", "leaving", "stale" or "stale here".
     std::string name, state, message;
     std::optional<uint64_t> lag_ms;
 

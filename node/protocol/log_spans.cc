@@ -7,8 +7,6 @@ namespace {
 
 // Stamps that are ahead still rise faster than the changes of a partition raise its clock.
 constexpr uint64_t kTimesSlower = 16;
-// The members' median time differs from node to node by the delay of a probe.
-constexpr WallMicros kJitterMicros = 2'000'000;
 
 uint64_t SlowStampAt(const peer::LogSpan& span, WallMicros time) {
   return span.first_stamp() + (std::max(time, span.earliest_us()) - span.earliest_us()) / kTimesSlower;

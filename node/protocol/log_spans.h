@@ -15,6 +15,8 @@
 namespace dynamo {
 
 inline constexpr int kSpansMax = 128;
+// The members' median time differs from node to node by the delay of a probe.
+inline constexpr WallMicros kJitterMicros = 2'000'000;
 
 // The stamp to which a round at `now` raises the clocks. `pause_max`: rounds that are further apart may have a jump
 // between them.

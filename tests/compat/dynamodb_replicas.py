@@ -37,16 +37,27 @@ resource "aws_dynamodb_table" "orders" {
     name = "p"
     type = "S"
   }
+  tags = { team = "shop" }
   ttl {
     enabled        = true
     attribute_name = "until"
   }
 %s}
 """
+REPLICA = """
+  replica {
+    region_name    = "%s"
+    propagate_tags = true
+  }
+"""
 
 
 def item(key: str, value: str = "value") -> Json:
     return {"p": {"S": key}, "v": {"S": value}}
+
+
+def client_of(site: str, name: str = "app", region: str = "") -> TableClient:
+    return signing_client(HOSTS[site], name, region=region or site)
 
 
 def eventually(holds: Callable[[], bool]) -> None:
@@ -58,7 +69,7 @@ class Replicas(unittest.TestCase):
 
     def setUp(self) -> None:
         self.table = self.id().rpartition(".")[2]
-        self.us, self.eu, self.ap = (signing_client(HOSTS[site]) for site in (US, EU, AP))
+        self.us, self.eu, self.ap = map(client_of, (US, EU, AP))
         self.us.call("CreateTable", **table_with(self.table, p="S") | stream_of() | {"Tags": [{"Key": "team", "Value": "shop"}]})
 
     def call(self, client: TableClient, operation: str, **request: Any) -> Json:
@@ -140,17 +151,34 @@ class Replicas(unittest.TestCase):
         self.assertNotIn("Replicas", self.described(self.us))
 
     def test_replicas_need_their_own_permission(self) -> None:
-        for action in ("Create", "Delete"):
-            request = replica_update(self.table, action, EU)
-            self.assert_refused(signing_client(HOSTS[US], "manager"), request, DENIED, "dynamodb.replicate")
-            signing_client(HOSTS[US], "replicator").call("UpdateTable", **request)
-        self.assert_refused(signing_client(HOSTS[US], "replicator"), {"TableName": self.table, "TableClass": "STANDARD"}, DENIED, "dynamodb.manage")
+        manager, replicator = client_of(US, "manager"), client_of(US, "replicator")
+        create, delete = (replica_update(self.table, action, EU) for action in ("Create", "Delete"))
+        change = {"TableName": self.table, "TableClass": "STANDARD"}
+        self.assert_refused(manager, create, DENIED, "dynamodb.replicate")
+        replicator.call("UpdateTable", **create)
+        self.assert_refused(manager, delete, DENIED, "dynamodb.replicate")
+        self.assertEqual(manager.send("DeleteTable", {"TableName": self.table}).get("error"), DENIED)
+        self.assert_refused(client_of(US, "manager", EU), change, DENIED, "dynamodb.replicate")
+        for request in (delete, change):
+            self.assert_refused(replicator, request, DENIED, "dynamodb.manage")
+
+    def test_a_request_for_another_region_concerns_that_replica(self) -> None:
+        add_replica(self.us, self.table, EU)
+        through_us = client_of(US, region=EU)
+        self.call(through_us, "UpdateTable", DeletionProtectionEnabled=True)
+        self.assertEqual([self.described(each)["DeletionProtectionEnabled"] for each in (self.us, self.eu, through_us)], [False, True, True])
+        self.us.call("TagResource", ResourceArn=self.described(self.eu)["TableArn"], Tags=[{"Key": "at", "Value": "eu"}])
+        for client, keys in ((self.us, ["team"]), (self.eu, ["at"])):
+            self.assertEqual([tag["Key"] for tag in client.call("ListTagsOfResource", ResourceArn=self.described(client)["TableArn"])["Tags"]], keys)
+        self.assertIn("has reached another site", through_us.send("DeleteTable", {"TableName": self.table})["message"])
 
     def test_the_next_plan_of_opentofu_is_empty(self) -> None:
         with tempfile.TemporaryDirectory() as home:
             for regions in ((EU, AP), (AP,)):
-                apply_definitions(DEFINITION % "".join(f'  replica {{\n    region_name = "{each}"\n  }}\n' for each in regions), ENDPOINT, home)
+                apply_definitions(DEFINITION % "".join(REPLICA % each for each in regions), ENDPOINT, home)
                 self.assertEqual(replicas_of(self.us, "planned"), dict.fromkeys(regions, "ACTIVE"))
+            arn = self.ap.call("DescribeTable", TableName="planned")["Table"]["TableArn"]
+            self.assertEqual(self.ap.call("ListTagsOfResource", ResourceArn=arn)["Tags"], [{"Key": "team", "Value": "shop"}])
             apply_definitions("", ENDPOINT, home)
         eventually(lambda: not any("planned" in client.call("ListTables")["TableNames"] for client in (self.us, self.eu, self.ap)))
 

@@ -38,7 +38,8 @@ RULES = (
 KEYS, VALUES, SITES_MAX, TICK = 3, 3, 5, 1000  # A tick is in microseconds.
 SEEDS_FOR_AN_OMISSION = 100_000
 # These omissions need several coincidences. The search begins at a seed that has them, and goes on if the model has changed.
-FIRST_SEEDS = {"lists-are-equal": 2050, "needed-makes-stale": 729, "lives-differ": 1839, "witness-is-the-read": 35241, "walk-awaits-all": 85469}
+FIRST_SEEDS = {"purged-stamp-travels": 617, "lists-are-equal": 9056, "needed-makes-stale": 1116, "lives-differ": 2014,
+               "witness-is-the-read": 10339, "walk-awaits-all": 53556}  # fmt: skip
 NEVER = -1  # Precedes all versions and stamps.
 Process = Generator[int, None, Any]  # Yields the most ticks that it pauses.
 
@@ -189,7 +190,7 @@ class Replica:
         return max(time, state.purged + 1) if self.has("stamp-above-purged") else time
 
     def store(self, key: int, entry: Entry, planned_from: Entry | None = None, is_sent: bool = True, is_own: bool = True) -> None:
-        state, version = self.state, self.change()
+        state, version = self.state, self.change() if is_own or entry.is_grave else NEVER  # The mark covers an item that arrives.
         old, new = value_of(planned_from or state.entries.get(key, ABSENT)), value_of(entry)
         if old != new:
             state.index -= set() if old is None else {(old, key)}

@@ -14,7 +14,7 @@ std::optional<uint64_t> MillisecondsOfLag(std::optional<Duration> lag) {
 }
 
 admin::Sites::Table ToAdminTable(const SiteStatus::Table& table) {
-  constexpr std::array kStates = {"stale here", "stale", "leaving", "seeding", "comparing", "replicating"};
+  constexpr std::array kStates = {"stale here", "stale", "leaving", "seeding", "waiting", "comparing", "replicating"};
   return {table.name, kStates.at(static_cast<size_t>(table.state)), ReplaceInvalidUtf8(table.why),
           MillisecondsOfLag(table.lag)};
 }

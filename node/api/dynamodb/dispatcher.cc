@@ -5,7 +5,9 @@
 
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/metered_tables.h"
+#include "node/api/dynamodb/operations/other_regions.h"
 #include "node/api/dynamodb/request_shapes.h"
+#include "node/api/dynamodb/table_settings.h"
 
 namespace dynamo::dynamodb {
 namespace {
@@ -62,7 +64,11 @@ struct Dispatcher::Operation {
   bool only_reads = false;
 };
 
-Dispatcher::Dispatcher(const ApiEnv* env) : env_(env), parser_({}, ParseOptions()) {}
+Dispatcher::Dispatcher(const ApiEnv* env) : env_(env), parser_({}, ParseOptions()) {
+  if (env->replicas == nullptr) return;
+  env->replicas->SetApi({env->volumes_encrypted, std::bind_front(&Dispatcher::ServeSite, this),
+                         [](const table::Definition& table) { return IsProtected(SettingsOf(table)); }});
+}
 
 const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
   constexpr bool kReads = true;
@@ -115,7 +121,7 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
       {"DescribeImport", shapes::kOnlyImport, FindNothing, kReads},
       {"DescribeGlobalTable", shapes::kOnlyGlobalTable, FindNothing, kReads},
       {"DescribeGlobalTableSettings", shapes::kOnlyGlobalTable, FindNothing, kReads},
-      {"DescribeTableReplicaAutoScaling", shapes::kOnlyTable, FindNothing, kReads},
+      {"DescribeTableReplicaAutoScaling", shapes::kOnlyTable, DescribeTableReplicaAutoScaling, kReads},
       {"DescribeLimits", {}, DescribeLimits, kReads},
       {"DescribeEndpoints", {}, DescribeEndpoints, kReads},
   };
@@ -145,6 +151,14 @@ Async<Answer> Dispatcher::Serve(std::string_view target, std::string body, const
   co_return refusal;
 }
 
+Async<Bytes> Dispatcher::ServeSite(table::SiteRequest request) {
+  const Caller caller{.region = std::move(request.site), .only_table = std::move(request.table)};
+  const std::string target = std::string(kTargetPrefix) + request.operation;
+  Answer answer = Invalid("Another site cannot ask for this operation");
+  if (IsAboutOneReplica(request.operation)) answer = co_await Serve(target, std::move(request.body), &caller);
+  co_return EncodeForOtherSite(answer);
+}
+
 Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, const Caller* caller) {
   MeteredTables tables(*env_, &throughput_, operation->name);
   if (caller->user != nullptr) {
@@ -167,6 +181,9 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
   request.body = *parsed;
   request.deadline = env_->tables->NewDeadline();
   request.only_reads = operation->only_reads;
+  if (IsAboutOneReplica(operation->name) && env_->replicas != nullptr) {
+    if (std::optional<Answer> there = co_await AskOtherRegion(&request)) co_return *std::move(there);
+  }
   Answer answer = co_await operation->run(&request);
   if (!answer && co_await request.MayBeOutdated(answer.error().code)) answer = co_await operation->run(&request);
   if (!answer && co_await request.AwaitMissedMemory()) answer = co_await operation->run(&request);

@@ -8,6 +8,7 @@
 
 #include "node/api/dynamodb/operations.h"
 #include "node/api/dynamodb/throughput.h"
+#include "node/env/handler/replica_handler.h"
 
 namespace dynamo::dynamodb {
 
@@ -29,6 +30,7 @@ class Dispatcher {
   };
 
   static const Operation* Find(std::string_view target);
+  Async<Bytes> ServeSite(table::SiteRequest request);
   Async<Answer> Run(const Operation* operation, std::string body, const Caller* caller);
   Result<json::value> Parse(std::string_view body, json::storage_ptr memory);
   // `operation`: a literal.

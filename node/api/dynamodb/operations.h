@@ -98,6 +98,7 @@ Async<Answer> ListBackups(Request* request);
 Async<Answer> ContributorInsights(Request* request);
 Async<Answer> ResourcePolicy(Request* request);
 Async<Answer> DescribeKinesisStreamingDestination(Request* request);
+Async<Answer> DescribeTableReplicaAutoScaling(Request* request);
 // For the lists and the descriptions of exports, imports and global tables.
 Async<Answer> ListNothing(Request* request);
 Async<Answer> FindNothing(Request* request);

@@ -11,6 +11,7 @@ std::string Request::ArnOf(std::string_view table) const {
 }
 
 bool Request::MaySee(std::string_view table) const {
+  if (!caller->only_table.empty()) return table == caller->only_table;
   const auto has = [&](Permission permission) { return caller->user->May(permission, {kTablesType, table}); };
   return caller->user == nullptr || has(Permission::kReadItems) || has(Permission::kWriteItems) ||
          has(Permission::kManageTable) || has(Permission::kReplicateTable);
@@ -27,6 +28,8 @@ Permission Request::PermissionToCheck(std::string_view table) const {
 Status Request::Authorize(Permission permission, std::string_view table) const {
   if (caller->only_reads && permission != Permission::kReadItems)
     return Refuse("AccessDeniedException", "The console and the admin port only read: the statement must be a SELECT");
+  if (!caller->only_table.empty() && (table != caller->only_table || permission == Permission::kReplicateTable))
+    return Refuse("AccessDeniedException", "Another site may only read and change the settings of its table");
   if (caller->user == nullptr || caller->user->May(permission, {kTablesType, table})) return {};
   env->auth->OnDenied(ClientAuth::Api::kDynamodb, caller->user->name, permission);
   return Refuse("AccessDeniedException",

@@ -20,6 +20,8 @@ struct Caller {
   std::string region = "us-east-1";            // Of the signature.
   std::string host = {};
   bool only_reads = false;  // Whatever the user may do.
+  bool names_region = false;
+  std::string only_table = {};  // Not empty: the caller is another site of this table.
 };
 
 class Request {

@@ -103,7 +103,8 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
   const std::string_view header = request[boost::beast::http::field::authorization];
   const Authorization given = ParseAuthorization(header);
   Caller caller{.host = ReplaceInvalidUtf8(std::string(request[boost::beast::http::field::host]))};
-  if (IsRegionName(given.region)) caller.region = given.region;
+  caller.names_region = IsRegionName(given.region);
+  if (caller.names_region) caller.region = given.region;
   if (env_->auth == nullptr) return caller;
   if (header.empty()) {
     const bool is_presigned = std::string_view(request.target()).find("X-Amz-Signature=") != std::string_view::npos;

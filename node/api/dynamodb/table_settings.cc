@@ -69,8 +69,15 @@ json::object& ObjectIn(json::value* parent, std::string_view name) {
 }
 
 json::value SettingsOf(const table::Definition& definition) {
-  Result<json::value> settings = ParseJson(definition.settings);
-  return settings && settings->is_object() ? *std::move(settings) : json::object();
+  const auto object_in = [](const Bytes& text) -> json::value {
+    Result<json::value> parsed = ParseJson(text);
+    return parsed && parsed->is_object() ? *std::move(parsed) : json::object();
+  };
+  json::value settings = object_in(definition.settings);
+  for (const table::Index& index : definition.schema.indexes) {
+    if (!index.settings.empty()) ObjectIn(&settings, "Indexes")[index.name] = object_in(index.settings);
+  }
+  return settings;
 }
 
 bool IsProvisioned(Parameter settings) { return settings["BillingMode"].text() != "PAY_PER_REQUEST"; }

@@ -15,6 +15,7 @@ namespace dynamo::dynamodb {
 
 json::value SettingsOf(const table::Definition& definition);
 bool IsProvisioned(Parameter settings);
+inline bool IsProtected(Parameter settings) { return settings["DeletionProtectionEnabled"].flag(); }
 
 bool AsksForEncryption(Parameter specification);
 // These fail with ValidationException. `request`: CreateTable or UpdateTable.

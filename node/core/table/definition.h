@@ -54,10 +54,12 @@ struct Index {
   std::vector<std::string> included = {};  // Beside the keys.
   State state = State::kActive;
   Revision since = 0;  // That added the index to an existing table (rule 4).
+  // In a global table: the first settings of an added index, until this site has its own. Only the API reads them.
+  Bytes settings = {};
 
   static auto Fields(auto& self) {
-    return std::tie(self.id, self.name, self.global, self.key, self.projects_all, self.included, self.state,
-                    self.since);
+    return std::tie(self.id, self.name, self.global, self.key, self.projects_all, self.included, self.state, self.since,
+                    self.settings);
   }
 };
 
@@ -125,6 +127,10 @@ struct Shared {
     const auto found = std::ranges::find(replicas, id, &ListedReplica::id);
     return found == replicas.end() ? nullptr : &*found;
   }
+  const ListedReplica* At(std::string_view site) const {
+    const auto found = std::ranges::find(replicas, site, &ListedReplica::site);
+    return found == replicas.end() ? nullptr : &*found;
+  }
   static auto Fields(auto& self) { return std::tie(self.replicas, self.removed, self.shape); }
 };
 
@@ -133,9 +139,12 @@ struct Replication {
   Shared shared;
   std::vector<ReplicaId> sources = {};  // Listed before this replica. None: the table was made here.
   bool is_protected = false;  // Against deletion. The API repeats that setting here, for the requests of other sites.
+  bool is_asked_to_leave = false;  // By another site, which meant to keep the table.
 
   ReplicaPhase phase() const { return shared.Find(self)->phase; }
-  static auto Fields(auto& self) { return std::tie(self.self, self.shared, self.sources, self.is_protected); }
+  static auto Fields(auto& self) {
+    return std::tie(self.self, self.shared, self.sources, self.is_protected, self.is_asked_to_leave);
+  }
 };
 
 // What procedures need of a Replication. The catalog derives it.
@@ -160,6 +169,10 @@ struct Schema {
   std::optional<Stream> stream = {};
   std::optional<Stamp> created = {};  // When the table became active. No client's write has a lower stamp (rule R4).
   std::optional<ReplicaTerms> replica = {};
+  // Of a table that was made as a replica: the id of the first table. An item has the same key at all sites.
+  std::optional<uint64_t> first_id = {};
+
+  uint64_t seed_of_keys() const { return first_id.value_or(id); }
 
   // Of the table and of its indexes, each once.
   std::vector<KeyAttribute> KeyAttributes() const {
@@ -177,7 +190,8 @@ struct Schema {
     return found == indexes.end() ? nullptr : &*found;
   }
   static auto Fields(auto& self) {
-    return std::tie(self.id, self.key, self.indexes, self.ttl_attribute, self.stream, self.created, self.replica);
+    return std::tie(self.id, self.key, self.indexes, self.ttl_attribute, self.stream, self.created, self.replica,
+                    self.first_id);
   }
 };
 
@@ -203,6 +217,9 @@ struct Definition {
   std::string latest_stream_label = {};
   std::optional<Restoring> restoring = {};  // Counts only while the table is kCreating.
   std::optional<Replication> replication = {};
+  std::optional<uint64_t> highest_rank = {};  // Of the replicas that the table has ever listed (rule G23).
+
+  uint64_t next_rank() const { return highest_rank ? *highest_rank + 1 : 0; }
 
   // No task for the table is left.
   bool settled() const {
@@ -212,7 +229,8 @@ struct Definition {
   }
   static auto Fields(auto& self) {
     return std::tie(self.name, self.schema, self.state, self.ttl_changing_since, self.created_us, self.settings,
-                    self.restored_by, self.restored_from, self.latest_stream_label, self.restoring, self.replication);
+                    self.restored_by, self.restored_from, self.latest_stream_label, self.restoring, self.replication,
+                    self.highest_rank);
   }
 };
 

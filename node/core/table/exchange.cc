@@ -199,7 +199,7 @@ Result<Arrived> Exchange::Serve(Arrive arrive) {
   if (record_)
     surroundings_->replica_news = {terms_.id, record_->end, arrive.batch.opens_term ? arrive.sender : 0,
                                    record_->stale};
-  return Arrived{*outcome, *stored, sender != nullptr ? sender->mark : std::nullopt};
+  return Arrived{*outcome, *stored, sender != nullptr ? sender->mark : std::nullopt, view_->now()};
 }
 
 // The keys of indexes are not checked, because an index may reach one site first.
@@ -290,18 +290,19 @@ Result<uint64_t> Exchange::StoreEntries(std::vector<BatchEntry> entries) {
 
 // ---- Graves
 
-// Rule G11. A grave with a time in the future would raise the stamps of all new items.
+// Rule G11. A grave with a time in the future of any site would raise the stamps of all new items.
 Result<GravesPurged> Exchange::Serve(const PurgeGraves& purge) {
   view_->UseReserve();
   if (!record_ || replica_->IsStale(terms_)) return GravesPurged();
-  GravesPurged purged{.through = view_->page()->through};
   const uint64_t bound = std::min(purge.position, record_->ProvedByAll());
+  GravesPurged purged{.position = bound, .through = view_->page()->through};
   for (const auto& [key, value] : view_->page()->values) {
     const Result<Grave> grave = Decode<Grave>(value.content.value);
     if (!grave) return Fail(grave.error());
     purged.bytes += OutboxEntry{key}.length();
-    purged.has_early |= grave->position <= bound && grave->time > view_->now();
-    if (grave->position > bound || grave->time > view_->now()) continue;
+    const bool is_early = grave->time > std::min(view_->now(), purge.slowest_clock);
+    purged.has_early |= grave->position <= bound && is_early;
+    if (grave->position > bound || is_early) continue;
     view_->PutTombstone(surroundings_->layout.Grave(terms_.id, key));
     record_->CountChange(surroundings_->life);
     record_->purged = std::max(record_->purged, grave->time);

@@ -89,8 +89,9 @@ struct Arrived {
   Outcome outcome = Outcome::kAccepted;
   uint64_t stored = 0;  // The entries that have won.
   std::optional<Mark> mark = {};
+  WallMicros now = 0;  // By the receiver's clock.
 
-  static auto Fields(auto& self) { return std::tie(self.outcome, self.stored, self.mark); }
+  static auto Fields(auto& self) { return std::tie(self.outcome, self.stored, self.mark, self.now); }
 };
 
 // Its keys are those of the entries, and its range is that of the hashed page. kInvalidArgument: an entry or a mark is
@@ -118,10 +119,11 @@ struct Acknowledge {
 
 struct GravesPurged {
   size_t bytes = 0;
+  uint64_t position = 0;   // Below that of the call if a replica lacks the proof again.
   bool has_early = false;  // A grave stays only because its time is in the future.
   std::optional<Bytes> through;
 
-  static auto Fields(auto& self) { return std::tie(self.bytes, self.has_early, self.through); }
+  static auto Fields(auto& self) { return std::tie(self.bytes, self.position, self.has_early, self.through); }
 };
 
 // Deletes the graves of the page that all receivers have, up to a position.
@@ -131,8 +133,9 @@ struct PurgeGraves {
 
   ReplicaId self = 0;
   uint64_t position = 0;
+  WallMicros slowest_clock = ItemStamp::kTimeMax;  // Of the other replicas.
 
-  static auto Fields(auto& self) { return std::tie(self.self, self.position); }
+  static auto Fields(auto& self) { return std::tie(self.self, self.position, self.slowest_clock); }
 };
 
 }  // namespace dynamo::table

@@ -12,13 +12,13 @@ size_t BytesOf(const ItemChange& change) {
   return Encode(change).size() + (copies + 1) * change.item.size();
 }
 
-// DynamoDB ignores a time that is more than five years past. A time in milliseconds lies beyond the year 9999.
-uint64_t ExpiryOf(const Schema& schema, std::string_view item, WallMicros now) {
-  constexpr uint64_t kFiveYears = 1826 * 86'400, kYear10000 = 253'402'300'800;
+// A time in milliseconds lies beyond the year 9999.
+uint64_t ExpiryOf(const Schema& schema, std::string_view item) {
+  constexpr uint64_t kYear2026 = 1'767'225'600, kYear10000 = 253'402'300'800;
   const std::optional<Value> value =
       schema.ttl_attribute.empty() ? std::nullopt : AttributeOf(item, schema.ttl_attribute);
   const uint64_t seconds = value && value->type == Type::kNumber ? RoundedUp(value->payload).value_or(0) : 0;
-  return seconds < kYear10000 && seconds + kFiveYears >= now / kMicrosOfSecond ? seconds : 0;
+  return seconds < kYear10000 && !IsTooLongAgo(seconds, kYear2026 * kMicrosOfSecond) ? seconds : 0;
 }
 
 Item Returned(const WriteItem& write, std::string_view before, std::string_view after) {

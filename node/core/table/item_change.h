@@ -35,9 +35,8 @@ struct ItemChange {
 // An upper bound for the values that the change writes: the item, its local entries, and the entry of the feed.
 size_t BytesOf(const ItemChange& change);
 
-// In seconds. 0: never. Only the deletion has a time that other members have confirmed. All other calls go by the start
-// of 2026, because a leader whose clock is years ahead would keep the item for good.
-uint64_t ExpiryOf(const Schema& schema, std::string_view item, WallMicros now = 1'767'225'600 * kMicrosOfSecond);
+// In seconds. 0: never. The result depends on no clock, because one that is years ahead would keep the item for good.
+uint64_t ExpiryOf(const Schema& schema, std::string_view item);
 
 // The attributes that the write asks for.
 Item Returned(const WriteItem& write, std::string_view before, std::string_view after);

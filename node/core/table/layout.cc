@@ -18,7 +18,8 @@ Bytes KeyOfValues(const Schema& schema, const Index* index, std::span<const Valu
   Bytes key;
   for (const Value value : values.first(hashed)) AppendKeyValue(value, &key);
   // A local index has the prefix of its item.
-  key.insert(0, KeyOfPrefix(HashOf(key, index != nullptr && index->global ? index->id : schema.id).high % kPrefixes));
+  key.insert(0, KeyOfPrefix(HashOf(key, index != nullptr && index->global ? index->id : schema.seed_of_keys()).high %
+                            kPrefixes));
   for (const Value value : values.subspan(hashed)) AppendKeyValue(value, &key);
   return key;
 }
@@ -42,11 +43,12 @@ BucketKind KindOf(std::string_view bucket) {
 
 uint64_t IdOf(std::string_view bucket) { return ByteReader(bucket.substr(kKindOffset + 1)).U64(); }
 
-// The prefix is a hash of the partition key.
+// The prefix is a hash of the partition key, and the name of the bucket ends with the seed of that hash.
 bool IsWholeCollection(std::string_view bucket, std::string_view key) {
   constexpr size_t kPrefixBytes = kPrefixBits / 8;
-  return KindOf(bucket) == BucketKind::kItems && key.size() > kPrefixBytes &&
-         HashOf(key.substr(kPrefixBytes), IdOf(bucket)).high % kPrefixes == PrefixOfKey(key);
+  if (KindOf(bucket) != BucketKind::kItems || key.size() <= kPrefixBytes) return false;
+  const uint64_t seed = ByteReader(bucket.substr(bucket.size() - std::min(bucket.size(), sizeof(uint64_t)))).U64();
+  return HashOf(key.substr(kPrefixBytes), seed).high % kPrefixes == PrefixOfKey(key);
 }
 
 Hash128 Layout::TokenIn(uint32_t partition, const Hash128& token) const {
@@ -61,8 +63,10 @@ Bytes Layout::Bucket(BucketKind kind, uint64_t id) const {
 }
 
 Bytes Layout::Bucket(const Schema& schema, const Index* index) const {
-  if (index == nullptr) return Bucket(BucketKind::kItems, schema.id);
-  return Bucket(index->global ? BucketKind::kGlobalIndex : BucketKind::kLocalIndex, index->id);
+  if (index != nullptr) return Bucket(index->global ? BucketKind::kGlobalIndex : BucketKind::kLocalIndex, index->id);
+  Bytes bucket = Bucket(BucketKind::kItems, schema.id);
+  if (schema.first_id) ByteWriter(&bucket).U64(*schema.first_id);
+  return bucket;
 }
 
 KeyName Layout::RecordOf(ReplicaId replica, uint32_t partition) const {

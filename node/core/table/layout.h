@@ -139,6 +139,10 @@ struct StoredItem {
   size_t size = 0;
   std::string_view item;
 };
+// DynamoDB ignores an expiry that is more than five years past.
+inline bool IsTooLongAgo(uint64_t expiry_seconds, WallMicros now) {
+  return expiry_seconds + uint64_t{1826} * 86'400 < now / 1'000'000;
+}
 Bytes EncodeStoredItem(std::string_view item, uint64_t expiry_seconds = 0);
 // Points into `stored`, which is empty for an absent item. kCorrupt: malformed.
 Result<StoredItem> DecodeStoredItem(std::string_view stored);

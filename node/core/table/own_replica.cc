@@ -3,6 +3,17 @@
 #include "node/core/table/item/codec.h"
 
 namespace dynamo::table {
+namespace {
+
+// Each replica has its own microseconds, because the hashes of the items would divide a tie of two transactions.
+WallMicros OwnTimeFrom(WallMicros earliest, const ReplicaTerms& terms) {
+  constexpr WallMicros kTurns = 8;
+  const auto turn = static_cast<WallMicros>(
+      std::ranges::count_if(terms.others, [&terms](ReplicaId other) { return other < terms.id; }));
+  return earliest + (kTurns + turn - earliest % kTurns) % kTurns;
+}
+
+}  // namespace
 
 Status CheckServes(ReplicaPhase phase) {
   if (phase == ReplicaPhase::kActive) return {};
@@ -34,12 +45,6 @@ bool OwnReplica::IsStale(const ReplicaTerms& terms) const {
   return record_ ? record_->stale : terms.phase != ReplicaPhase::kJoining && !terms.sources.empty();
 }
 
-Status OwnReplica::CheckTakesWrites(const ReplicaTerms& terms) const {
-  if (Status serves = CheckServes(IsStale(terms) ? ReplicaPhase::kStale : terms.phase); !serves) return serves;
-  if (!surroundings_->site_is_drained) return {};
-  return Fail({Errc::kUnavailable, "this site is drained: write to the table at another site", Effect::kNone});
-}
-
 Result<std::optional<ItemStamp>> OwnReplica::StampOf(size_t item) const {
   const Result<StoredItem> stored = DecodeStoredItem(view_->ValueAt(item));
   if (!stored || key_ + item >= view_->names().size()) return Fail(MalformedRecord());
@@ -51,19 +56,23 @@ Result<std::optional<ItemStamp>> OwnReplica::StampOf(size_t item) const {
       [](const Grave& found) { return std::optional(ItemStamp{found.time, found.hash, /*deleted=*/true}); });
 }
 
-Result<Replicated> OwnReplica::StampOfWrite(size_t item, bool expires) const {
+Result<Replicated> OwnReplica::StampOfWrite(const ReplicaTerms& terms, size_t item, bool expires) const {
   const Result<std::optional<ItemStamp>> old = StampOf(item);
   if (!old) return Fail(old.error());
   if (expires && *old) return Replicated{(*old)->time, (*old)->hash};
   const WallMicros earlier = *old ? (*old)->time : record_ ? record_->purged : 0;
-  return Replicated{std::max(view_->now(), earlier + 1), ItemStamp::kHashOfDeletion, *old && (*old)->deleted};
+  return Replicated{OwnTimeFrom(std::max(view_->now(), earlier + 1), terms), ItemStamp::kHashOfDeletion,
+                    *old && (*old)->deleted};
 }
 
 void OwnReplica::OnChange(const ItemChange& change, Origin origin) {
   if (!record_) return;
   const bool deletes = change.item.empty();
-  record_->CountChange(surroundings_->life);
-  if (origin == Origin::kHere || deletes) AddToOutbox(change);  // Rule G10.
+  // Rule G10. An item that arrives is no change for a witness either, because the mark goes back with it.
+  if (origin == Origin::kHere || deletes) {
+    record_->CountChange(surroundings_->life);
+    AddToOutbox(change);
+  }
   if (origin == Origin::kHere) record_->last_own = record_->end;
   KeyName grave = surroundings_->layout.Grave(id_, change.key);
   if (deletes) {

@@ -28,13 +28,11 @@ class OwnReplica {
   // nullopt: the partition has not begun to exchange.
   std::optional<ReplicaRecord>& record() { return record_; }
   bool IsStale(const ReplicaTerms& terms) const;
-  // Errors as CheckServes, also kUnavailable at a drained site.
-  Status CheckTakesWrites(const ReplicaTerms& terms) const;
 
   // Of the item or its grave. nullopt: there is neither. kCorrupt: malformed.
   Result<std::optional<ItemStamp>> StampOf(size_t item) const;
   // Rules G1 and G4.
-  Result<Replicated> StampOfWrite(size_t item, bool expires) const;
+  Result<Replicated> StampOfWrite(const ReplicaTerms& terms, size_t item, bool expires) const;
   // The caller stores the change, which is replicated.
   void OnChange(const ItemChange& change, Origin origin);
 

@@ -84,7 +84,8 @@ class ProcedureRun {
     const bool is_of_client = verb != Verb::kSweep && verb < Verb::kAdopt;
     if (!NeedsReplica(verb)) return is_of_client ? CheckServes(schema_.replica->phase) : Status();
     if (Status read = replica_.emplace(view_, surroundings_).Read(schema_.replica->id); !read) return read;
-    return is_of_client ? replica_->CheckTakesWrites(*schema_.replica) : Status();
+    const ReplicaPhase phase = replica_->IsStale(*schema_.replica) ? ReplicaPhase::kStale : schema_.replica->phase;
+    return is_of_client ? CheckServes(phase) : Status();
   }
 
   template <class Call>
@@ -160,6 +161,8 @@ class ProcedureRun {
   // `key`: the item's place in the call.
   Result<PlannedWrite> Plan(WriteItem write, size_t key) {
     using Kind = WriteItem::Kind;
+    if (replica_ && surroundings_->site_is_drained && write.kind != Kind::kCheck)
+      return Fail({Errc::kUnavailable, "this site is drained: write to the table at another site", Effect::kNone});
     const Result<StoredItem> old = DecodeStoredItem(ValueAt(key));
     if (!old) return Fail(old.error());
     const Result<bool> allowed = IsAllowed(write, *old);
@@ -188,7 +191,7 @@ class ProcedureRun {
     // Rule G2.
     if (!planned->differs && (!replica_ || write.kind == Kind::kCheck)) planned->change.reset();
     if (!replica_ || !planned->change) return planned;
-    Result<Replicated> stamped = replica_->StampOfWrite(key, expires);
+    Result<Replicated> stamped = replica_->StampOfWrite(*schema_.replica, key, expires);
     if (!stamped) return Fail(std::move(stamped.error()));
     planned->change->replicated = *stamped;
     return planned;
@@ -202,8 +205,8 @@ class ProcedureRun {
     if (write.kind != WriteItem::Kind::kExpire) return Holds(write.condition, old.item);
     // Rule 9.
     const WallMicros now = std::min(write.expired_by, view_->now());
-    const uint64_t expiry = ExpiryOf(schema_, old.item, now);
-    if (expiry != 0 && expiry <= now / kMicrosOfSecond) return true;
+    const uint64_t expiry = ExpiryOf(schema_, old.item);
+    if (expiry != 0 && expiry <= now / kMicrosOfSecond && !IsTooLongAgo(expiry, now)) return true;
     if (expiry != old.expiry_seconds) PutExpiry(view_->names()[1], view_->Get(1).siblings.front(), old.item, expiry);
     return false;
   }

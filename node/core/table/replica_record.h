@@ -86,7 +86,7 @@ struct ReplicaRecord {
   Revision revision = 0;  // Of the terms that the partition has adopted.
   uint64_t list = 0;
   bool seeded = false, stale = false;
-  uint64_t changes = 0;  // Of the items and graves.
+  uint64_t changes = 0;  // Of the outbox, the graves and the list.
   uint64_t floor = 0, end = 0;
   uint64_t last_own = 0, last_grave = 0;  // The positions of the last write of this site, and of the last grave.
   WallMicros purged = 0;                  // The highest time of a purged grave.

@@ -12,11 +12,13 @@ namespace {
 
 // With replicas whose removal is not known yet.
 constexpr size_t kListedReplicasMax = 4 * kSitesMax;
-constexpr size_t kIndexesMax = 25, kKeyAttributesMax = 8, kIncludedMax = 100;
+constexpr size_t kIndexesMax = 25, kKeyAttributesMax = 8, kIncludedMax = 100, kSettingsBytesMax = 1024;
 
 Index WithoutState(const Index& index) {
   return {0, index.name, index.global, index.key, index.projects_all, index.included};
 }
+
+bool AreAlike(const Index& a, const Index& b) { return Encode(WithoutState(a)) == Encode(WithoutState(b)); }
 
 uint64_t HashOfList(const Shared& shared) {
   uint64_t hash = HashOf(Encode(shared.removed)).low;
@@ -33,7 +35,8 @@ bool IsValidKey(const KeySchema& key, size_t attributes_max) {
 }
 
 bool IsValidIndex(const Index& index, const KeySchema& of_table) {
-  if (!IsValidName(index.name) || index.included.size() > kIncludedMax || Encode(index) != Encode(WithoutState(index)))
+  if (!IsValidName(index.name) || index.included.size() > kIncludedMax || index.settings.size() > kSettingsBytesMax ||
+      index.id != 0 || index.state != State::kActive || index.since != 0)
     return false;
   if (index.global) return IsValidKey(index.key, kKeyAttributesMax);
   // Its entries are in the partition of their items.
@@ -42,12 +45,28 @@ bool IsValidIndex(const Index& index, const KeySchema& of_table) {
 
 bool IsOlder(const ListedReplica& a, const ListedReplica& b) { return std::tie(a.rank, a.id) < std::tie(b.rank, b.id); }
 
+bool HasOther(const Replication& replication, ReplicaPhase phase) {
+  return std::ranges::any_of(replication.shared.replicas, [&](const ListedReplica& replica) {
+    return replica.id != replication.self && replica.phase == phase;
+  });
+}
+
+// False if there are none. This site's replica is not stale.
+bool AreOthersStale(const Replication& replication) {
+  const std::vector<ListedReplica>& all = replication.shared.replicas;
+  return all.size() > 1 && std::ranges::count(all, ReplicaPhase::kStale, &ListedReplica::phase) + 1 == std::ssize(all);
+}
+
+void Stay(Replication* replication) {
+  SetPhase(replication->self, ReplicaPhase::kActive, replication);
+  replication->is_asked_to_leave = false;
+}
+
 void Reshape(const Shape& shape, Schema* schema) {
   schema->ttl_attribute = shape.ttl_attribute;
   for (Index& index : schema->indexes) {
     const auto wanted = std::ranges::find(shape.indexes, index.name, &Index::name);
-    if (index.global && (wanted == shape.indexes.end() || Encode(*wanted) != Encode(WithoutState(index))))
-      index.state = State::kDeleting;
+    if (index.global && (wanted == shape.indexes.end() || !AreAlike(*wanted, index))) index.state = State::kDeleting;
   }
   // An index with the name of one that is being deleted is added later.
   for (const Index& index : shape.indexes) {
@@ -68,9 +87,19 @@ Shape ShapeOf(const Schema& schema) {
 }
 
 bool HasShape(const Schema& schema, const Shape& shape) {
-  Shape own = ShapeOf(schema);
-  own.number = shape.number;
-  return Encode(own) == Encode(shape);
+  return schema.ttl_attribute == shape.ttl_attribute &&
+         std::ranges::equal(ShapeOf(schema).indexes, shape.indexes, AreAlike);
+}
+
+Shape ShapeAfter(const Shape& earlier, const Schema& schema) {
+  Shape shape = ShapeOf(schema);
+  shape.number = earlier.number + 1;
+  for (Index& index : shape.indexes) {
+    const auto kept = std::ranges::find(earlier.indexes, index.name, &Index::name);
+    index.settings =
+        (kept != earlier.indexes.end() ? *kept : *std::ranges::find(schema.indexes, index.name, &Index::name)).settings;
+  }
+  return shape;
 }
 
 uint64_t HashOfShared(const Shared& shared) { return HashOf(Encode(shared.shape), HashOfList(shared)).low; }
@@ -94,14 +123,17 @@ Status CheckShared(const Shared& shared, const KeySchema& key) {
 Result<Definition> AsNewReplica(const Definition& offered, ReplicaId self, const std::string& site, WallMicros now) {
   const KeySchema& key = offered.schema.key;
   const std::optional<Stream>& stream = offered.schema.stream;
-  if (!IsValidName(offered.name) || offered.schema.id == 0 || !IsValidKey(key, 2) ||
-      (key.size() == 2 && !key.back().sorts) || !offered.replication || offered.replication->shared.replicas.empty() ||
+  if (!IsValidName(offered.name) || !IsValidKey(key, 2) || (key.size() == 2 && !key.back().sorts) ||
+      !offered.replication || offered.highest_rank >= UINT32_MAX || offered.replication->shared.replicas.empty() ||
       (stream && (stream->shards < 1 || stream->shards > Stream::kShardsMax)))
     return Fail(Errc::kInvalidArgument, "the definition of the table is malformed");
   const Shared& shared = offered.replication->shared;
   if (Status valid = CheckShared(shared, key); !valid) return Fail(std::move(valid.error()));
 
-  Definition definition{offered.name, {offered.schema.id, key, shared.shape.indexes, shared.shape.ttl_attribute}};
+  Definition definition{offered.name, {0, key, shared.shape.indexes, shared.shape.ttl_attribute}};
+  definition.schema.first_id = offered.schema.seed_of_keys();
+  // The offered settings are those of today.
+  for (Index& index : definition.schema.indexes) index.settings.clear();
   definition.state = State::kCreating;
   definition.settings = offered.settings;
   if (stream && stream->state != State::kDeleting) {
@@ -112,7 +144,8 @@ Result<Definition> AsNewReplica(const Definition& offered, ReplicaId self, const
   Replication& replication = definition.replication.emplace(self);
   MergeShared(shared, &replication);
   for (const ListedReplica& source : shared.replicas) replication.sources.push_back(source.id);
-  replication.shared.replicas.push_back({self, site, replication.shared.replicas.back().rank + 1});
+  replication.shared.replicas.push_back(
+      {self, site, std::max(replication.shared.replicas.back().rank + 1, offered.next_rank())});
   return definition;
 }
 
@@ -144,21 +177,36 @@ void SetPhase(ReplicaId id, ReplicaPhase phase, Replication* replication) {
 
 void Conclude(Definition* definition) {
   if (definition->state == State::kDeleting) return;
-  const Replication& replication = *definition->replication;
-  const ReplicaPhase phase = replication.phase();
-  if (replication.shared.replicas.size() > 1 &&
-      !std::ranges::binary_search(replication.shared.removed, replication.self))
-    return Reshape(replication.shared.shape, &definition->schema);
-  if (definition->state == State::kCreating || phase == ReplicaPhase::kLeaving) definition->state = State::kDeleting;
+  Replication& replication = *definition->replication;
+  const Shared& shared = replication.shared;
+  const bool is_removed = std::ranges::binary_search(shared.removed, replication.self);
+  // Rule G22.
+  if (replication.phase() == ReplicaPhase::kLeaving && !is_removed && !HasOther(replication, ReplicaPhase::kActive) &&
+      !HasOther(replication, ReplicaPhase::kJoining) && (replication.is_asked_to_leave || AreOthersStale(replication)))
+    Stay(&replication);
+  if (shared.replicas.size() > 1 && !is_removed) return Reshape(shared.shape, &definition->schema);
+  if (definition->state == State::kCreating || replication.phase() == ReplicaPhase::kLeaving)
+    definition->state = State::kDeleting;
   if (definition->state != State::kDeleting) definition->replication.reset();
 }
 
-void BeginDeletion(Definition* definition) {
+void RemoveLostReplica(ReplicaId id, Replication* replication) {
+  RemoveReplica(id, replication);
+  if (replication->shared.replicas.size() == 1 && replication->phase() == ReplicaPhase::kLeaving) Stay(replication);
+}
+
+Status BeginDeletion(Definition* definition) {
   std::optional<Replication>& replication = definition->replication;
-  const bool drains =
-      replication && definition->state == State::kActive && replication->phase() != ReplicaPhase::kStale;
-  if (drains) return SetPhase(replication->self, ReplicaPhase::kLeaving, &*replication);
-  definition->state = State::kDeleting;
+  if (!replication || definition->state != State::kActive || replication->phase() == ReplicaPhase::kStale) {
+    definition->state = State::kDeleting;
+    return {};
+  }
+  if (AreOthersStale(*replication))
+    return Fail(Errc::kInvalidArgument,
+                "This is the only replica of the table that is not stale: delete the others first");
+  SetPhase(replication->self, ReplicaPhase::kLeaving, &*replication);
+  replication->is_asked_to_leave = false;
+  return {};
 }
 
 Error TooManyGlobalTables() {
@@ -175,6 +223,7 @@ Status NoteReplication(Revision revision, Definition* definition, CatalogHead* h
     return {};
   }
   const Replication& replication = *definition->replication;
+  definition->highest_rank = std::max(definition->highest_rank.value_or(0), replication.shared.replicas.back().rank);
   ReplicaTerms next{
       replication.self,   replication.phase(), terms ? terms->revision : 0, HashOfList(replication.shared), {},
       replication.sources};

@@ -10,9 +10,11 @@ namespace dynamo::table {
 // Each replica that a table has ever had takes a few bytes of its definition.
 inline constexpr size_t kRemovedReplicasMax = 1000;
 
-// Without a number.
+// Without a number, and without the settings of the indexes.
 Shape ShapeOf(const Schema& schema);
 bool HasShape(const Schema& schema, const Shape& shape);
+// The next shape, which has the settings of an added index.
+Shape ShapeAfter(const Shape& earlier, const Schema& schema);
 
 // Equal at two sites that have nothing to tell each other but their phases.
 uint64_t HashOfShared(const Shared& shared);
@@ -26,14 +28,17 @@ Result<Definition> AsNewReplica(const Definition& offered, ReplicaId self, const
 // These change the replication of a global table. Call Conclude after them.
 void MergeShared(const Shared& heard, Replication* replication);
 void RemoveReplica(ReplicaId id, Replication* replication);
+// Its site was removed. If this replica was leaving for that one alone, it stays.
+void RemoveLostReplica(ReplicaId id, Replication* replication);
 void SetPhase(ReplicaId id, ReplicaPhase phase, Replication* replication);
 
 // Gives the schema the shared shape, as far as its indexes allow that now. A table whose replica was removed, or is the
-// only one, is no longer global; it is deleted if that replica was joining or leaving. Added indexes have no ids.
+// only one, is no longer global; it is deleted if that replica was joining or leaving. A replica that would leave no
+// sound one behind stays (rule G22). Added indexes have no ids.
 void Conclude(Definition* definition);
 
-// Begins the deletion of a table. A replica that serves leaves first (rule G16).
-void BeginDeletion(Definition* definition);
+// Begins the deletion of a table. A replica that serves leaves first (rule G16). kInvalidArgument: rule G22.
+Status BeginDeletion(Definition* definition);
 
 Error TooManyGlobalTables();
 // For the procedure that stores a definition: derives its terms, and lists it in the head. kTooLarge: there are too

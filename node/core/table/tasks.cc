@@ -37,7 +37,8 @@ std::vector<Task> TasksOfChange(const Layout& layout, Revision revision, const D
         {*kind, before.name, before.schema.id, stream.id, revision, {}, /*fenced=*/next == nullptr, {}, stream.label});
   }
   // The table may stay, so these purges wait for the fences.
-  if (const auto& replica = before.schema.replica; replica && (after == nullptr || !after->schema.replica)) {
+  if (const auto& replica = before.schema.replica;
+      replica && (after == nullptr || !after->schema.replica || after->schema.replica->id != replica->id)) {
     for (const BucketKind kind : {BucketKind::kOutbox, BucketKind::kGraves})
       tasks.push_back({Kind::kPurge, before.name, before.schema.id, 0, revision, layout.Bucket(kind, replica->id)});
   }

@@ -1,6 +1,8 @@
 // The interface through which the DynamoDB API changes global tables. Each shard has an instance.
 #pragma once
 
+#include <functional>
+
 #include "node/env/handler/table_handler.h"
 
 namespace dynamo::table {
@@ -9,6 +11,19 @@ struct NewReplica {
   std::string site;
   Bytes settings = {};
   bool source_is_protected = false;  // As in Replication, of this site's table.
+  bool needs_encryption = false;
+};
+
+// A request of the DynamoDB API for the replica at a site.
+struct SiteRequest {
+  std::string site, table, operation, body;
+};
+
+// What the API does for other sites.
+struct SiteApi {
+  bool volumes_encrypted = false;
+  std::function<Async<Bytes>(SiteRequest)> run = {};
+  bool (*is_protected)(const Definition&) = nullptr;  // Against deletion.
 };
 
 // Each returns the definition as it is stored here. Errors as TableHandler. kInvalidArgument: the request does not fit
@@ -25,6 +40,13 @@ class ReplicaHandler {
   virtual Async<Result<Definition>> Remove(TablePtr table, std::string site, TimePoint deadline) = 0;
   // As TableHandler::Replace, for a global table. All replicas follow a change of the indexes or of the TTL.
   virtual Async<Result<Definition>> Replace(TablePtr table, Definition next, TimePoint deadline) = 0;
+
+  // Whether the name is that of another site that may have replicas.
+  virtual bool IsOtherSite(const std::string& name) const = 0;
+  // Returns what that site's SiteApi has returned. The table has a replica there.
+  virtual Async<Result<Bytes>> RunAtSite(TablePtr table, SiteRequest request, TimePoint deadline) = 0;
+  // Call it before the shard's thread starts.
+  virtual void SetApi(SiteApi api) = 0;
 };
 
 }  // namespace dynamo::table

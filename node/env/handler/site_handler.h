@@ -11,7 +11,7 @@ struct SiteStatus {
 
   // A global table that has a replica there.
   struct Table {
-    enum class State : uint8_t { kStaleHere, kStale, kLeaving, kSeeding, kComparing, kReplicating };
+    enum class State : uint8_t { kStaleHere, kStale, kLeaving, kSeeding, kWaiting, kComparing, kReplicating };
 
     std::string name;
     State state = State::kReplicating;

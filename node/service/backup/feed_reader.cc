@@ -4,6 +4,7 @@
 
 #include "node/env/async/awaited.h"
 #include "node/env/async/task_group.h"
+#include "node/protocol/log_spans.h"
 #include "node/service/backup/changes_copier.h"
 #include "node/service/values/table/tables.h"
 
@@ -12,8 +13,6 @@ namespace {
 
 // The storage repeats a request for about two minutes.
 constexpr Duration kCopyTimeout = ChangesCopier::kCopiesFor + std::chrono::minutes(5);
-// The members' median time differs from node to node by the delay of a probe.
-constexpr WallMicros kAheadMicrosMin = 2'000'000;
 
 }  // namespace
 
@@ -57,7 +56,7 @@ Async<FeedReader::Seals> FeedReader::Seal(table::Stamp least) {
   seals.of_partitions = co_await calls_->SealEach(std::move(asked));
   highest_ = std::max({highest_, least, table::HighestClock(seals.of_partitions)});
   seals.round.set_clock(highest_);
-  if (const WallMicros now = TimeOfCuts(*node_->shard); highest_ > now + kAheadMicrosMin)
+  if (const WallMicros now = TimeOfCuts(*node_->shard); highest_ > now + kJitterMicros)
     seals.round.set_ahead_us(highest_ - now);
   for (const auto& [partition, sealed] : seals.of_partitions) {
     if (sealed && !sealed->cursor) seals.dropped_by = partition;

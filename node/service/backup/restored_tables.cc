@@ -145,7 +145,9 @@ table::Definition AsEmptyTable(table::Definition definition) {
   definition.ttl_changing_since = 0;
   definition.restoring.reset();
   definition.replication.reset();
+  definition.highest_rank.reset();
   definition.schema.replica.reset();
+  definition.schema.first_id.reset();
   definition.schema.id = 0;
   definition.schema.created.reset();
   definition.schema.stream.reset();
@@ -236,7 +238,9 @@ bool HasAllItems(const peer::BackupManifest& manifest) {
 }
 
 const peer::RestoredTable* RestoredTableOf(const peer::RestoreRun& run, const Bytes& bucket) {
-  const auto found = std::ranges::find(run.tables(), bucket, &peer::RestoredTable::bucket);
+  // The bucket of a replica has a second id.
+  const auto found =
+      std::ranges::find_if(run.tables(), [&bucket](const auto& table) { return bucket.starts_with(table.bucket()); });
   return found == run.tables().end() ? nullptr : &*found;
 }
 

@@ -56,12 +56,19 @@ void BatchSender::OnAppended() {
 }
 
 void BatchSender::Probe() {
+  probed_after_ = sent_;
   probes_ = true;
   job_.Wake();
 }
 
 bool BatchSender::works() const {
   return !retired_ && outbox_->term && outbox_->term == context_->calls->TermLed(outbox_->partition);
+}
+
+WallMicros BatchSender::ClockOfReceiver() const {
+  if (!clock_) return 0;
+  const auto passed = std::chrono::duration_cast<std::chrono::microseconds>(shard_->Now() - clock_->first);
+  return std::min(clock_->second, ItemStamp::kTimeMax) + static_cast<WallMicros>(passed.count());
 }
 
 bool BatchSender::HasNews() const { return probes_ || !known_ || known_->through < outbox_->end; }
@@ -75,7 +82,7 @@ void BatchSender::Review() {
 }
 
 Async<Result<Duration>> BatchSender::Turn() {
-  const TablePtr table = context_->Find(outbox_->table, outbox_->self);
+  const TablePtr table = context_->Find(outbox_->self);
   if (table == nullptr || !works()) co_return Job::kUntilWoken;
   if (store_at_ && shard_->Now() >= *store_at_)
     co_return (co_await StoreCursor(table)).map([] { return Job::kNoPause; });
@@ -218,6 +225,7 @@ Async<> BatchSender::AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, Value
 void BatchSender::OnAnswer(const Sent& sent, const Arrived& arrived) {
   using enum Arrived::Outcome;
   const bool is_accepted = arrived.outcome == kAccepted;
+  clock_ = {shard_->Now(), arrived.now};
   const std::optional<Mark> before = std::exchange(answered_, is_accepted ? sent.mark : arrived.mark);
   if (before != answered_) {
     // Walks wait for the stored cursors to have the list (rule G20).
@@ -240,6 +248,7 @@ void BatchSender::OnAnswer(const Sent& sent, const Arrived& arrived) {
   if (sent.has_page) counters_.walked.Add();
   if (sent.has_page && !sent.has_hash && sent.entries > 0) hashes_ = 2 * arrived.stored < sent.entries;
   opens_term_ = false;
+  accepted_ = sent.number;
   // An empty batch does not show that the receiver takes items again.
   if (std::exchange(has_failed_, false) && (HasNews() || !sent.mark.walk.empty())) return;
   keys_max_ = std::min(2 * keys_max_, Batch::kKeysMax);

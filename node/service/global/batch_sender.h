@@ -12,7 +12,6 @@ namespace dynamo::table {
 
 // What the senders of one partition have in common.
 struct Outbox {
-  uint64_t table = 0;
   ReplicaId self = 0;
   PartitionId partition = 0;
   std::optional<Ballot> term = {};  // In which the senders have begun. nullopt: they rest.
@@ -44,7 +43,11 @@ class BatchSender {
   const std::optional<Mark>& answered() const { return answered_; }
   // What clients of the partition have written here before this time has arrived.
   TimePoint through() const { return through_; }
+  // The receiver has accepted a batch that was sent after the last Probe.
+  bool is_confirmed() const { return accepted_ > probed_after_; }
   const std::string& error() const { return error_; }
+  // The receiver's clock has at least this time.
+  WallMicros ClockOfReceiver() const;
 
  private:
   struct Sample {
@@ -81,7 +84,8 @@ class BatchSender {
 
   std::optional<Mark> known_;  // The next batch continues it.
   std::optional<Mark> answered_;
-  uint64_t sent_ = 0, last_answer_ = 0;  // The numbers of batches.
+  std::optional<std::pair<TimePoint, WallMicros>> clock_;                  // When the last answer came, and its time.
+  uint64_t sent_ = 0, last_answer_ = 0, accepted_ = 0, probed_after_ = 0;  // The numbers of batches.
   size_t in_flight_ = 0;
   bool holds_ = false;  // The batches that travel may be refused, so the next one waits, and continues `answered_`.
   bool probes_ = false, opens_term_ = false, retired_ = false;

@@ -81,22 +81,22 @@ Async<Status> GlobalContext::ReadCatalog() {
   const Bytes& value = read->records.front().value;
   const Result<CatalogHead> head = value.empty() ? CatalogHead() : Decode<CatalogHead>(value);
   if (!head) co_return Fail(head.error());
-  std::map<uint64_t, TablePtr> now;
+  std::map<ReplicaId, TablePtr> now;
   for (const auto& [id, version] : head->global) {
-    const auto known = tables_.find(id);
+    const auto known = std::ranges::find(tables_, id, [](const auto& each) { return each.second->schema().id; });
     Result<TablePtr> table = known != tables_.end() ? known->second : co_await catalog->FindById(id, deadline);
     if (table && (*table)->version < version) table = co_await catalog->Load((*table)->definition.name, deadline);
     if (!table && table.error().code != Errc::kNotFound) co_return Fail(std::move(table.error()));
-    if (table && (*table)->schema().id == id && IsGlobal(**table)) now[id] = *std::move(table);
+    if (table && (*table)->schema().id == id && IsGlobal(**table)) now[ReplicaOf((*table)->definition)] = *table;
   }
   if (std::exchange(tables_, now) != now && on_change_) on_change_();
   co_return Status{};
 }
 
 // The catalog's copy has a later revision, which passes more fences.
-TablePtr GlobalContext::Find(uint64_t table, ReplicaId self) const {
-  const auto found = tables_.find(table);
-  if (found == tables_.end() || found->second->schema().replica->id != self) return nullptr;
+TablePtr GlobalContext::Find(ReplicaId self) const {
+  const auto found = tables_.find(self);
+  if (found == tables_.end()) return nullptr;
   TablePtr cached = catalog->Cached(found->second->definition.name);
   return cached != nullptr && cached->version == found->second->version ? cached : found->second;
 }

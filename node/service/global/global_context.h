@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 
+#include "node/env/handler/replica_handler.h"
 #include "node/service/global/site_calls.h"
 #include "node/service/sites/calls.h"
 #include "node/service/values/table/catalog.h"
@@ -11,9 +12,7 @@
 
 namespace dynamo::table {
 
-inline Route RouteTo(const Table& table, ReplicaId other) {
-  return {table.schema().id, table.schema().replica->id, other};
-}
+inline Route RouteTo(const Table& table, ReplicaId other) { return {table.schema().replica->id, other}; }
 
 // Errors as TableHandler.
 class GlobalContext {
@@ -27,6 +26,7 @@ class GlobalContext {
   LocalShard* const shard;
   SiteLinks* const links;
   FailureLog failures{LogLevel::kWarn, "table_replica_waits"};
+  SiteApi api;
 
   // Afterwards the global tables are those of a time after this call.
   Async<Status> Refresh();
@@ -34,10 +34,10 @@ class GlobalContext {
   void RefreshSoon();
   // Precedes all other calls. `on_change` is called after each refresh that has found one.
   void KeepRefreshing(std::function<void()> on_change);
-  // By id.
-  const std::map<uint64_t, TablePtr>& all() const { return tables_; }
-  // nullptr: the table is not global, or has another replica here.
-  TablePtr Find(uint64_t table, ReplicaId self) const;
+  // By this site's replica.
+  const std::map<ReplicaId, TablePtr>& all() const { return tables_; }
+  // nullptr: this site does not have the replica.
+  TablePtr Find(ReplicaId self) const;
 
   // Reads the definition, changes it, and stores it after Conclude. Repeats that while others change the definition.
   // kNotFound: the table is being deleted, or has another replica than `table` has.
@@ -70,7 +70,7 @@ class GlobalContext {
   Async<Status> ReadCatalog();
   Async<Result<Duration>> Turn();
 
-  std::map<uint64_t, TablePtr> tables_;
+  std::map<ReplicaId, TablePtr> tables_;
   std::function<void()> on_change_;
   Mutex refreshing_;
   uint64_t refreshes_ = 0;  // That have begun.

@@ -103,7 +103,7 @@ Async<Result<peer::LagReport::Replicas>> GlobalTables::SurveyAll() {
       replica->set_table(tables[i]->definition.name);
       replica->set_phase(static_cast<uint32_t>(other.phase));
       replica->set_own_phase(static_cast<uint32_t>(replication.phase()));
-      replica->set_lag(toward.lag);
+      replica->set_lag(other.phase == ReplicaPhase::kStale ? kUnknownAge : toward.lag);
       replica->set_walks(toward.walks);
       replica->set_error(toward.error);
     }

@@ -19,7 +19,7 @@ Status BecomeStale(Definition* definition) {
 
 PartitionReplica::PartitionReplica(GlobalContext* context, const Table& table, PartitionId partition)
     : context_(context),
-      outbox_{table.schema().id, table.schema().replica->id, partition},
+      outbox_{table.schema().replica->id, partition},
       job_(context->calls, &context->failures, partition, [this] { return Turn(); }) {
   outbox_.on_record = std::bind_front(&PartitionReplica::OnRecord, this);
 }
@@ -47,7 +47,7 @@ bool PartitionReplica::HasToAdopt(const Table& table) const {
 }
 
 void PartitionReplica::Review() {
-  const TablePtr table = context_->Find(outbox_.table, outbox_.self);
+  const TablePtr table = context_->Find(outbox_.self);
   const bool works = table != nullptr && table->schema().replica->phase != ReplicaPhase::kStale;
   if (!works || outbox_.term != context_->calls->TermLed(outbox_.partition)) outbox_.term.reset();
   if (table != nullptr && (HasToAdopt(*table) || context_->shard->Now() >= purge_at_)) job_.Wake();
@@ -68,7 +68,7 @@ const BatchSender* PartitionReplica::SenderTo(ReplicaId other) const {
 }
 
 Async<Result<Duration>> PartitionReplica::Turn() {
-  const TablePtr table = context_->Find(outbox_.table, outbox_.self);
+  const TablePtr table = context_->Find(outbox_.self);
   if (table == nullptr) co_return Job::kUntilWoken;
   const ReplicaTerms& terms = *table->schema().replica;
   Result<Duration> pause = Job::kUntilWoken;
@@ -133,24 +133,30 @@ bool PartitionReplica::StartSenders(const Table& table, const ReplicaRecord& rec
 
 Async<Status> PartitionReplica::PurgeOldGraves(TablePtr table) {
   LocalShard* const shard = context_->shard;
-  const uint64_t position = std::min(proved_earlier_, last_grave_);
+  uint64_t position = std::min(proved_earlier_, last_grave_);
   Range range = Range{table->layout.Bucket(BucketKind::kGraves, outbox_.self)}.Within(outbox_.partition);
   range.bytes_max = ValueRoom::kUncountedBytes;
+  WallMicros slowest_clock = ItemStamp::kTimeMax;
+  for (const auto& [id, sender] : senders_) slowest_clock = std::min(slowest_clock, sender.ClockOfReceiver());
   bool has_early = false;
   for (bool goes_on = position > purged_; goes_on;) {
-    const consistent::Call call = CallOnRange(range, PurgeGraves{outbox_.self, position});
+    const consistent::Call call = CallOnRange(range, PurgeGraves{outbox_.self, position, slowest_clock});
     const Result<GravesPurged> page =
         (co_await context_->catalog->RunFenced(table, &call)).and_then(Decode<GravesPurged>);
     if (!page) co_return Fail(page.error());
     has_early |= page->has_early;
+    position = page->position;
     if (page->through) range.KeepAfter(*page->through);
     goes_on = page->through && !range.empty();
     co_await shard->background_admission.Spend(page->bytes);
     // The other work does not wait for a long purge.
-    if (const TablePtr now = context_->Find(outbox_.table, outbox_.self); now == nullptr || HasToAdopt(*now))
-      co_return Status{};
+    if (const TablePtr now = context_->Find(outbox_.self); now == nullptr || HasToAdopt(*now)) co_return Status{};
   }
   if (!has_early) purged_ = std::max(purged_, position);
+  // A slow clock may have been set since its last answer.
+  for (auto& [id, sender] : senders_) {
+    if (has_early) sender.Probe();
+  }
   proved_earlier_ = proved_;
   purge_at_ = shard->Now() + shard->config->graves_kept_for * (has_early ? kPeriodsForEarlyGraves : 1);
   co_return Status{};

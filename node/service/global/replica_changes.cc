@@ -11,10 +11,7 @@ namespace {
 
 // nullptr: the table has none there.
 const ListedReplica* ReplicaAt(const Definition& definition, const std::string& site) {
-  if (!definition.replication) return nullptr;
-  const std::vector<ListedReplica>& replicas = definition.replication->shared.replicas;
-  const auto found = std::ranges::find(replicas, site, &ListedReplica::site);
-  return found == replicas.end() ? nullptr : &*found;
+  return definition.replication ? definition.replication->shared.At(site) : nullptr;
 }
 
 tl::unexpected<Error> InUse(const std::string& why) {
@@ -94,11 +91,11 @@ Async<Result<Definition>> ReplicaChanges::Add(TablePtr table, NewReplica replica
   if (Status ready = co_await AskOtherReplicas(table, replica.site, answered_by); !ready)
     co_return FailedTo("add the replica", ready.error());
 
-  Invite invite{table->definition};
+  Invite invite{table->definition, replica.needs_encryption};
   invite.table.settings = std::move(replica.settings);
   if (!invite.table.replication) {
     const ReplicaId self = shard->env.random->Secret() | 1;
-    const ListedReplica first{self, shard->sites().name, 0, ReplicaPhase::kActive};
+    const ListedReplica first{self, shard->sites().name, table->definition.next_rank(), ReplicaPhase::kActive};
     invite.table.replication = {self, {{first}, {}, ShapeOf(table->schema())}, {}, replica.source_is_protected};
   }
   Result<ListedReplica> created = co_await context_->Ask(replica.site, invite, answered_by);
@@ -109,7 +106,8 @@ Async<Result<Definition>> ReplicaChanges::Add(TablePtr table, NewReplica replica
   GlobalContext::Change list = [&first = *invite.table.replication, &created, table](Definition* definition) -> Status {
     if (!definition->replication) {
       // The settings have the protection against deletion.
-      if (!HasShape(definition->schema, first.shared.shape) || definition->settings != table->definition.settings)
+      if (!HasShape(definition->schema, first.shared.shape) || definition->settings != table->definition.settings ||
+          definition->highest_rank != table->definition.highest_rank)
         return InUse("The table has changed meanwhile: repeat the request in a minute");
       definition->replication = first;
     }
@@ -133,7 +131,8 @@ Async<Result<Definition>> ReplicaChanges::Remove(TablePtr table, std::string sit
   }
   const Leave leave{RouteTo(*table, other->id)};
   const Result<ReplicaPhase> phase = co_await context_->Ask(site, leave, context_->calls->ShortlyBefore(deadline));
-  if (!phase && phase.error().code == Errc::kInvalidArgument) co_return FailedTo("delete the replica", phase.error());
+  if (!phase && (phase.error().code == Errc::kInvalidArgument || phase.error().code == Errc::kAlreadyExists))
+    co_return FailedTo("delete the replica", phase.error());
   if (!phase) {
     co_return Fail(phase.error().code, fmt::format("Cannot delete the replica: {}; if that site is lost, run dynamoctl "
                                                    "site remove {}",
@@ -157,8 +156,7 @@ Async<Result<Definition>> ReplicaChanges::Replace(TablePtr table, Definition nex
   if (reshapes) {
     if (Status active = CheckIsActive(table->definition); !active) co_return Fail(std::move(active.error()));
     if (!HasShape(table->schema(), own.shared.shape)) co_return InUse("An index of another site is being added here");
-    next.replication->shared.shape = ShapeOf(next.schema);
-    next.replication->shared.shape.number = own.shared.shape.number + 1;
+    next.replication->shared.shape = ShapeAfter(own.shared.shape, next.schema);
   }
   const ListedReplica& oldest = own.shared.replicas.front();
   if (!reshapes || oldest.id == own.self) {
@@ -177,6 +175,9 @@ Async<Result<Definition>> ReplicaChanges::Replace(TablePtr table, Definition nex
     if (!is_agreed) return Status();
     if (next.settings != table->definition.settings) {
       definition->settings = next.settings;
+      for (Index& index : definition->schema.indexes) {
+        if (next.schema.IndexWithId(index.id) != nullptr) index.settings.clear();
+      }
       definition->replication->is_protected = next.replication->is_protected;
     }
     const std::optional<Stream>& before = table->schema().stream;
@@ -189,6 +190,18 @@ Async<Result<Definition>> ReplicaChanges::Replace(TablePtr table, Definition nex
   Result<Definition> stored = co_await context_->ChangeDefinition(table, std::move(follow), deadline);
   if (stored && !is_agreed) co_return Fail(Errc::kConflict, "another site has changed the table's definition");
   co_return stored;
+}
+
+bool ReplicaChanges::IsOtherSite(const std::string& name) const {
+  return context_->shard->has_topology() && context_->shard->sites().Lists(kTablesType, name);
+}
+
+Async<Result<Bytes>> ReplicaChanges::RunAtSite(TablePtr table, SiteRequest request, TimePoint deadline) {
+  if (!context_->links->reachable.contains(request.site))
+    co_return Fail(Errc::kUnavailable, fmt::format("site {} is not reachable", request.site));
+  const RunOperation run{RouteTo(*table, ReplicaAt(table->definition, request.site)->id), std::move(request.operation),
+                         std::move(request.body)};
+  co_return co_await context_->Ask(request.site, run, deadline);
 }
 
 }  // namespace dynamo::table

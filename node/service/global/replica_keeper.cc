@@ -16,9 +16,17 @@ std::vector<TablePtr> TablesOf(const GlobalContext& context) {
   return tables;
 }
 
-bool HasEnded(ReplicaPhase phase, const ReplicaProgress& progress) {
-  if (phase == ReplicaPhase::kJoining) return progress.seeded;
-  return progress.is_quiet && std::ranges::all_of(progress.others, &ReplicaProgress::Toward::proved);
+// Rules G16 and G22. Of two replicas that leave at once, at least one hears of the other's departure.
+bool HasLeft(const Replication& own, const ReplicaProgress& progress, const std::map<ReplicaId, ReplicaPhase>& heard) {
+  bool has_heir = false, all_leave = !own.is_asked_to_leave;
+  for (const ReplicaProgress::Toward& toward : progress.others) {
+    if (own.shared.Find(toward.other)->phase == ReplicaPhase::kStale) continue;
+    const auto phase = heard.find(toward.other);
+    if (!toward.proved || phase == heard.end()) return false;
+    has_heir |= phase->second == ReplicaPhase::kActive;
+    all_leave &= phase->second == ReplicaPhase::kLeaving;
+  }
+  return progress.is_quiet && (has_heir || all_leave);
 }
 
 // `surveyed`: the terms under which the phase has ended.
@@ -47,14 +55,17 @@ void ReplicaKeeper::Review() {
 
 Async<Result<Duration>> ReplicaKeeper::Turn() {
   if (Status read = co_await context_->Refresh(); !read) co_return Fail(std::move(read.error()));
-  std::vector<Async<Status>> work;
-  for (const TablePtr& table : TablesOf(*context_)) {
+  const std::vector<TablePtr> tables = TablesOf(*context_);
+  for (const TablePtr& table : tables) {
     const Status followed = co_await Apply(table, std::bind_front(&ReplicaKeeper::FollowTopology, this));
     if (!followed) co_return Fail(followed.error());
   }
-  for (const std::string& site : context_->links->reachable) work.push_back(GreetSite(site));
-  work.push_back(EndPhases());
-  for (const Status& done : co_await AwaitAll(shard_->env.scope, std::move(work))) {
+  heard_.clear();
+  std::vector<Async<Status>> greetings;
+  for (const std::string& site : context_->links->reachable) greetings.push_back(GreetSite(site));
+  std::vector<Status> outcomes = co_await AwaitAll(shard_->env.scope, std::move(greetings));
+  outcomes.push_back(co_await EndPhases(tables));
+  for (const Status& done : outcomes) {
     if (!done) co_return Fail(done.error());
   }
   co_return Job::kUntilWoken;
@@ -76,7 +87,7 @@ Status ReplicaKeeper::FollowTopology(Definition* definition) const {
   for (const ListedReplica& other : std::vector(replication.shared.replicas)) {
     if (other.id == replication.self) continue;
     if (other.site == sites.name || sites.HasRemoved(kTablesType, other.site)) {
-      RemoveReplica(other.id, &replication);
+      RemoveLostReplica(other.id, &replication);
     } else if (sites.IsStaleFor(other.site)) {
       SetPhase(replication.self, ReplicaPhase::kStale, &replication);
     }
@@ -112,6 +123,13 @@ Async<Status> ReplicaKeeper::OnGreeted(TablePtr table, ListedReplica other, Gree
   if (greeted.finding == kGone && own.state == State::kCreating &&
       !AreApart(own.created_us, shard_->CorrectedWallTime(), kSourceAwaitedMicros))
     co_return Status{};
+  if (greeted.finding == kGone && own.state == State::kActive) {
+    const Remind remind{RouteTo(*table, other.id), own.name, own.schema.seed_of_keys(), own.replication->shared};
+    const Result<bool> is_stale = co_await context_->Ask(other.site, remind, context_->calls->NewDeadline());
+    if (!is_stale) co_return Fail(is_stale.error());
+    if (*is_stale) greeted = {kSame, ReplicaPhase::kStale};
+  }
+  if (greeted.finding == kSame || greeted.finding == kDiffers) heard_[other.id] = greeted.phase;
   Result<Shared> heard;
   if (greeted.finding == kDiffers) {
     const Tell tell{RouteTo(*table, other.id), Tell::Kind::kMerge, own.replication->shared};
@@ -132,8 +150,7 @@ Async<Status> ReplicaKeeper::OnGreeted(TablePtr table, ListedReplica other, Gree
   co_return co_await Apply(std::move(table), std::move(change));
 }
 
-Async<Status> ReplicaKeeper::EndPhases() {
-  std::vector<TablePtr> tables = TablesOf(*context_);
+Async<Status> ReplicaKeeper::EndPhases(std::vector<TablePtr> tables) {
   std::erase_if(tables, [](const TablePtr& table) {
     const ReplicaPhase phase = table->schema().replica->phase;
     return phase != ReplicaPhase::kJoining && phase != ReplicaPhase::kLeaving;
@@ -141,8 +158,9 @@ Async<Status> ReplicaKeeper::EndPhases() {
   const std::vector<ReplicaProgress> progress = co_await Survey(context_->calls, tables);
   for (size_t i = 0; i < tables.size(); ++i) {
     const ReplicaTerms& terms = *tables[i]->schema().replica;
-    if (!HasEnded(terms.phase, progress[i])) continue;
-    if (terms.phase == ReplicaPhase::kJoining) co_await context_->catalog->RaiseClock();
+    const bool joins = terms.phase == ReplicaPhase::kJoining;
+    if (joins ? !progress[i].seeded : !HasLeft(*tables[i]->definition.replication, progress[i], heard_)) continue;
+    if (joins) co_await context_->catalog->RaiseClock();
     if (Status ended = co_await Apply(tables[i], std::bind_front(EndPhase, terms)); !ended) co_return ended;
   }
   co_return Status{};

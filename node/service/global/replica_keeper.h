@@ -21,12 +21,14 @@ class ReplicaKeeper {
   Status FollowTopology(Definition* definition) const;
   Async<Status> GreetSite(std::string site);
   Async<Status> OnGreeted(TablePtr table, ListedReplica other, Greeted greeted);
-  Async<Status> EndPhases();
+  // `tables`: from before the greetings.
+  Async<Status> EndPhases(std::vector<TablePtr> tables);
   // Reads the catalog only if the change has an effect on `table`.
   Async<Status> Apply(TablePtr table, GlobalContext::Change change);
 
   GlobalContext* context_;
   LocalShard* shard_;
+  std::map<ReplicaId, ReplicaPhase> heard_;  // In this turn.
   LeaderJob job_;
 };
 

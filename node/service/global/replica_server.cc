@@ -47,6 +47,8 @@ Async<Result<Bytes>> ReplicaServer::Serve(std::string site, Bytes call) {
     case SiteVerb::kTell: co_return co_await Run<Tell>(std::move(site), std::move(call));
     case SiteVerb::kInvite: co_return co_await Run<Invite>(std::move(site), std::move(call));
     case SiteVerb::kLeave: co_return co_await Run<Leave>(std::move(site), std::move(call));
+    case SiteVerb::kRemind: co_return co_await Run<Remind>(std::move(site), std::move(call));
+    case SiteVerb::kRun: co_return co_await Run<RunOperation>(std::move(site), std::move(call));
   }
   co_return Fail(MalformedRecord());
 }
@@ -61,10 +63,10 @@ Async<Result<Bytes>> ReplicaServer::Run(std::string site, Bytes encoded) {
 }
 
 Async<Result<TablePtr>> ReplicaServer::TableOf(Route route) {
-  if (context_->Find(route.table, route.to) == nullptr) {
+  if (context_->Find(route.to) == nullptr) {
     if (Status read = co_await context_->Refresh(); !read) co_return Fail(std::move(read.error()));
   }
-  if (TablePtr table = context_->Find(route.table, route.to)) co_return table;
+  if (TablePtr table = context_->Find(route.to)) co_return table;
   co_return Fail(Errc::kUnavailable, "it does not have the replica");
 }
 
@@ -102,7 +104,7 @@ Async<Result<Greet::Reply>> ReplicaServer::Answer(std::string /*site*/, Greet gr
   if (Status read = co_await context_->Refresh(); !read) co_return Fail(std::move(read.error()));
   Greet::Reply answers;
   for (const auto& [route, hash] : greet.replicas) {
-    const TablePtr table = context_->Find(route.table, route.to);
+    const TablePtr table = context_->Find(route.to);
     Greeted& answer = answers.emplace_back(kGone);
     if (table == nullptr) continue;
     const Replication& own = *table->definition.replication;
@@ -150,18 +152,12 @@ Status ReplicaServer::CheckMayJoin(const std::string& site, const Shared& shared
   return {};
 }
 
-// The new replica has the same bucket of items.
-Async<Status> ReplicaServer::AwaitPurges(uint64_t table, TimePoint deadline) {
-  for (;; co_await shard_->env.Sleep(std::chrono::milliseconds(100))) {
-    const Result<Records> name =
-        co_await context_->calls->ReadRecord(context_->calls->layout().NameOfId(table), deadline);
-    if (!name) co_return Fail(name.error());
-    const auto tasks = co_await context_->catalog->Tasks(deadline);
-    if (!tasks) co_return Fail(tasks.error());
-    const auto is_of_table = [table](const auto& task) { return task.second.table_id == table; };
-    if (name->records.front().value.empty() && std::ranges::none_of(*tasks, is_of_table)) co_return Status{};
-    if (shard_->Now() + (context_->calls->NewDeadline() - shard_->Now()) / 2 >= deadline)
-      co_return Fail(Errc::kAlreadyExists, "it is still deleting an earlier replica of the table: repeat the request");
+// A replica that is being dropped frees its name within moments.
+Async<Result<TablePtr>> ReplicaServer::LoadUnlessDropped(std::string name, TimePoint deadline) {
+  for (const TimePoint until = shard_->Now() + (deadline - shard_->Now()) / 2;;) {
+    Result<TablePtr> there = co_await context_->catalog->Load(name, deadline);
+    if (!there || (*there)->definition.state != State::kDeleting || shard_->Now() >= until) co_return there;
+    co_await shard_->env.Sleep(std::chrono::milliseconds(100));
   }
 }
 
@@ -173,23 +169,25 @@ Async<Result<ListedReplica>> ReplicaServer::Answer(std::string site, Invite invi
   const Replication& inviting = *invite.table.replication;
   if (Status may = CheckMayJoin(site, inviting.shared); !may) co_return Fail(std::move(may.error()));
 
-  const Result<TablePtr> there = co_await context_->catalog->Load(wanted->name, deadline);
+  if (invite.needs_encryption && !context_->api.volumes_encrypted)
+    co_return Fail(Errc::kInvalidArgument, "the table has an SSESpecification, and that site lacks volumes-encrypted");
+
+  const Result<TablePtr> there = co_await LoadUnlessDropped(wanted->name, deadline);
   if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
-  const bool is_same = there && (*there)->schema().id == wanted->schema.id;
-  if (there && !(is_same && (*there)->definition.state == State::kDeleting)) {
-    const std::optional<Replication>& earlier = (*there)->definition.replication;
+  if (there) {
+    const Definition& earlier = (*there)->definition;
     // The answer to an earlier request was lost.
-    if (is_same && earlier && earlier->phase() == ReplicaPhase::kJoining &&
-        earlier->shared.Find(inviting.self) != nullptr)
-      co_return *earlier->shared.Find(earlier->self);
-    co_return Fail(Errc::kAlreadyExists,
-                   fmt::format("it has a table {} already{}", wanted->name,
-                               is_same ? ", which is or was a replica of this one: wait until that table is gone, or "
-                                         "delete it there"
-                                       : ""));
+    if (earlier.replication && earlier.state == State::kCreating &&
+        earlier.replication->shared.Find(inviting.self) != nullptr)
+      co_return *earlier.replication->shared.Find(earlier.replication->self);
+    const bool is_related = earlier.schema.seed_of_keys() == wanted->schema.seed_of_keys();
+    co_return Fail(
+        Errc::kAlreadyExists,
+        fmt::format("it has a table {} already{}", wanted->name,
+                    is_related
+                        ? ", which is or was a replica of this one: wait until that table is gone, or delete it there"
+                        : ""));
   }
-  if (Status purged = co_await AwaitPurges(wanted->schema.id, deadline); !purged)
-    co_return Fail(std::move(purged.error()));
   const Result<Definition> created = co_await context_->tables->Create(*wanted, deadline);
   context_->RefreshSoon();
   co_return created.map([](const Definition& table) { return table.replication->shared.replicas.back(); });
@@ -202,11 +200,53 @@ Async<Result<ReplicaPhase>> ReplicaServer::Answer(std::string site, Leave leave)
     if (!IsAt(definition->replication->shared, from, site)) return UnknownReplica();
     if (definition->replication->is_protected)
       return Fail(Errc::kInvalidArgument, "its replica is protected against deletion: disable that there first");
-    BeginDeletion(definition);
+    const bool leaves_by_itself =
+        definition->replication->phase() == ReplicaPhase::kLeaving && !definition->replication->is_asked_to_leave;
+    if (Status begun = BeginDeletion(definition); !begun) return begun;
+    definition->replication->is_asked_to_leave = !leaves_by_itself;
     return {};
   };
   const auto stored = co_await context_->ChangeDefinition(*table, std::move(begin), context_->calls->NewDeadline());
+  if (stored && stored->state != State::kDeleting &&
+      (!stored->replication || stored->replication->phase() != ReplicaPhase::kLeaving))
+    co_return Fail(Errc::kAlreadyExists, "all other replicas are being deleted, so its replica stays");
   co_return stored.map([](const Definition&) { return ReplicaPhase::kLeaving; });
+}
+
+Async<Result<bool>> ReplicaServer::Answer(std::string site, Remind remind) {
+  const Route route = remind.route;
+  if (!IsValidName(remind.table) || !IsAt(remind.shared, route.from, site) ||
+      !IsAt(remind.shared, route.to, shard_->sites().name))
+    co_return Fail(MalformedRecord());
+  const TimePoint deadline = context_->calls->NewDeadline();
+  const Result<TablePtr> table = co_await context_->catalog->Load(remind.table, deadline);
+  if (!table && table.error().code != Errc::kNotFound) co_return Fail(table.error());
+  if (!table || (*table)->definition.state != State::kActive ||
+      (*table)->schema().seed_of_keys() != remind.seed_of_keys)
+    co_return false;
+  const Definition& own = (*table)->definition;
+  if (own.highest_rank >= remind.shared.Find(route.to)->rank)
+    co_return own.replication&& own.replication->self == route.to;
+  if (Status valid = CheckShared(remind.shared, own.schema.key); !valid) co_return Fail(std::move(valid.error()));
+  GlobalContext::Change become_stale = [this, &remind](Definition* definition) {
+    Replication& replication = definition->replication.emplace(remind.route.to);
+    MergeShared(remind.shared, &replication);
+    SetPhase(replication.self, ReplicaPhase::kStale, &replication);
+    replication.is_protected = context_->api.is_protected && context_->api.is_protected(*definition);
+    return Status();
+  };
+  co_return (co_await context_->ChangeDefinition(*table, std::move(become_stale), deadline)).map([](const Definition&) {
+    return true;
+  });
+}
+
+Async<Result<Bytes>> ReplicaServer::Answer(std::string site, RunOperation run) {
+  const Result<TablePtr> table = co_await TableOf(run.route);
+  if (!table) co_return Fail(table.error());
+  if (!IsAt((*table)->definition.replication->shared, run.route.from, site)) co_return UnknownReplica();
+  if (!context_->api.run) co_return Fail(Errc::kUnavailable, "its node is starting");
+  co_return co_await context_->api.run(
+      {shard_->sites().name, (*table)->definition.name, std::move(run.operation), std::move(run.request)});
 }
 
 }  // namespace dynamo::table

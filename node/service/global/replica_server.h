@@ -23,9 +23,10 @@ class ReplicaServer {
   Async<Result<Shared>> Answer(std::string site, Tell tell);
   Async<Result<ListedReplica>> Answer(std::string site, Invite invite);
   Async<Result<ReplicaPhase>> Answer(std::string site, Leave leave);
+  Async<Result<bool>> Answer(std::string site, Remind remind);
+  Async<Result<Bytes>> Answer(std::string site, RunOperation run);
   Status CheckMayJoin(const std::string& site, const Shared& shared) const;
-  // Waits until nothing is left here of an earlier replica of the table.
-  Async<Status> AwaitPurges(uint64_t table, TimePoint deadline);
+  Async<Result<TablePtr>> LoadUnlessDropped(std::string name, TimePoint deadline);
 
   GlobalContext* context_;
   LocalShard* shard_;

@@ -5,17 +5,16 @@
 
 namespace dynamo::table {
 
-enum class SiteVerb : uint8_t { kSendBatch, kGreet, kTell, kInvite, kLeave };
+enum class SiteVerb : uint8_t { kSendBatch, kGreet, kTell, kInvite, kLeave, kRun, kRemind };
 
 // Of all calls but batches. A definition has at most about 60 KiB.
 inline constexpr size_t kSiteCallBytesMax = 128u << 10;
 
 // Names the two replicas of a call.
 struct Route {
-  uint64_t table = 0;
   ReplicaId from = 0, to = 0;
 
-  static auto Fields(auto& self) { return std::tie(self.table, self.from, self.to); }
+  static auto Fields(auto& self) { return std::tie(self.from, self.to); }
 };
 
 struct SendBatch {
@@ -77,8 +76,9 @@ struct Invite {
   using Reply = ListedReplica;
 
   Definition table;
+  bool needs_encryption = false;
 
-  static auto Fields(auto& self) { return std::tie(self.table); }
+  static auto Fields(auto& self) { return std::tie(self.table, self.needs_encryption); }
 };
 
 // Has the receiver delete its replica. Returns the replica's phase.
@@ -89,6 +89,30 @@ struct Leave {
   Route route;
 
   static auto Fields(auto& self) { return std::tie(self.route); }
+};
+
+// Rule G23. Follows the finding kGone. Returns whether the receiver has the replica now, which is then stale.
+struct Remind {
+  static constexpr SiteVerb kVerb = SiteVerb::kRemind;
+  using Reply = bool;
+
+  Route route;
+  std::string table;
+  uint64_t seed_of_keys = 0;
+  Shared shared;
+
+  static auto Fields(auto& self) { return std::tie(self.route, self.table, self.seed_of_keys, self.shared); }
+};
+
+// Has the receiver's API run an operation on its replica.
+struct RunOperation {
+  static constexpr SiteVerb kVerb = SiteVerb::kRun;
+  using Reply = Bytes;
+
+  Route route;
+  std::string operation, request;
+
+  static auto Fields(auto& self) { return std::tie(self.route, self.operation, self.request); }
 };
 
 }  // namespace dynamo::table

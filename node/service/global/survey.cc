@@ -48,7 +48,8 @@ ReplicaProgress::Toward ProgressToward(const ReplicaTerms& terms, const ReplicaR
   const TimePoint through = has_all ? now : sender != nullptr ? sender->through() : kSinceEver;
   // Zero means that nothing is left.
   return {id, std::max<uint64_t>(has_all ? 0 : 1, AgeOf(through, now)), !mark || !mark->walk.empty() ? 1u : 0u,
-          mark && mark->proved >= record.last_own, sender != nullptr ? sender->error() : ""};
+          mark && mark->proved >= record.last_own && sender != nullptr && sender->is_confirmed(),
+          sender != nullptr ? sender->error() : ""};
 }
 
 }  // namespace
@@ -67,7 +68,7 @@ consistent::Reply AnswerSurvey(const ShardContext& shard, std::string_view quest
     const size_t key = 1 + all.size();
     const auto record = DecodeReplicaRecord(view.ValueAt(key), view.Get(key).timestamp, view.version());
     if (!record) return Fail(record.error());
-    const bool has_locks = std::ranges::count(fence->locks, table, &Lock::table) > 0;
+    const bool has_locks = !fence->ExclusiveLocks(&Lock::table, table).empty();
     // At a drained site, a lag of zero also says that no further write will be acknowledged.
     if (!*record || (*record)->stale || terms.phase == ReplicaPhase::kStale || (has_locks && asked->site_is_drained)) {
       all.push_back(Unknown(terms, ""));

@@ -15,7 +15,7 @@ struct ReplicaProgress {
     ReplicaId other = 0;
     uint64_t lag = 0;     // Microseconds, or kUnknownAge.
     uint32_t walks = 0;   // Partitions.
-    bool proved = false;  // It has a proof for all writes of this site.
+    bool proved = false;  // It has a proof for all writes of this site, and has just shown that it is not stale.
     std::string error = {};
 
     static auto Fields(auto& self) { return std::tie(self.other, self.lag, self.walks, self.proved, self.error); }

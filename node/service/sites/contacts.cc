@@ -268,7 +268,8 @@ void SiteContacts::Describe(SiteStatus* status) {
       contact.received_through != kSinceEver && std::ranges::all_of(types, [&](const std::string& type) {
         return there.contains(type) && !sites.unseeded.contains(type);
       });
-  for (const SiteStatus::Table& table : status->tables) {
+  for (SiteStatus::Table& table : status->tables) {
+    if (status->state <= kUnreachable) table.state = std::min(table.state, SiteStatus::Table::State::kWaiting);
     if (table.state == SiteStatus::Table::State::kSeeding)
       consider(kSeeding, fmt::format("a replica of table {} is being seeded{}{}", table.name,
                                      table.why.empty() ? "" : ": ", table.why));

@@ -73,6 +73,8 @@ Status SiteServer::CheckClusters(const std::string& site, const peer::Request& r
   if (Status known = CheckKnownSite(shard_->sites(), site, {ByteReader(request.from_cluster()).Hash()});
       !known || request.has_site_hello())
     return known;
+  if (request.to_cluster() == 0)
+    return Fail(Errc::kUnavailable, "the sites have not greeted each other yet: try again in a few seconds");
   if (request.to_cluster() != shard_->topology().cluster.value.low)
     return Fail(Errc::kConflict, "site " + shard_->sites().name + " is another cluster than before");
   return {};

@@ -6,6 +6,7 @@
 
 #include "node/core/redis/commands.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/table/layout.h"
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
 #include "node/service/base/value_room.h"
@@ -131,6 +132,8 @@ Async<size_t> Expirer::Examine(DueKey* due_key) {
   if (!stored) co_return 0;
   const std::optional<DueWork> work = WorkDueFor(*key, *stored, now);
   if (!work) due_key->verdict = Verdict::kServed;
+  // Such an item stays, but its note waits, because all clocks may be wrong.
+  if (IsOrdered(key->key) && table::IsTooLongAgo(due_key->due / 1'000'000, now)) co_return stored->size();
   // The first owner may lack the key, or may have removed it without this one. So may another site, and rounds then
   // leave the key until that site has fetched it again.
   const bool is_left = !shard_->sites().name.empty() && now >= due_key->due + kRoundTakes;

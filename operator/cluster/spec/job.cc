@@ -178,7 +178,7 @@ Job ParseJob(const kube::Object& object) {
   return job;
 }
 
-bool Job::WasCreatedBefore(WallMicros time) const { return created && *created + kApiClockOffsetMax < time; }
+bool Job::WasCreatedBefore(WallMicros when) const { return created && *created + kApiClockOffsetMax < when; }
 
 bool Job::IsCopy() const {
   if (run && run->uid != id) return true;

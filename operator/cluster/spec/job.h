@@ -88,7 +88,7 @@ struct Job {
 
   bool HasEnded() const { return IsEndOfJob(state); }
   // Its resource is older than this time of the operator's clock, by more than clocks differ.
-  bool WasCreatedBefore(WallMicros time) const;
+  bool WasCreatedBefore(WallMicros when) const;
   // It has the result of an earlier resource.
   bool IsCopy() const;
   // Of the condition Ready; empty: there is none.

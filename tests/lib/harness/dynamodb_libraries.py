@@ -31,13 +31,13 @@ def require_signatures(cluster: Cluster, *others: Json) -> None:
     cluster.restart(cluster.nodes)
 
 
-def signing_client(host: str, name: str = "app", secret: str = SECRET, other_body: bytes | None = None) -> TableClient:
+def signing_client(host: str, name: str = "app", secret: str = SECRET, other_body: bytes | None = None, region: str = "eu-west-1") -> TableClient:
     """Needs make_botocore_importable. `other_body` is signed instead of each request's own."""
     from botocore import auth, awsrequest, credentials
 
     def sign(headers: dict[str, str], body: bytes) -> dict[str, str]:
         request = awsrequest.AWSRequest("POST", f"http://{host}:{DYNAMODB_PORT}/", headers, other_body or body)
-        auth.SigV4Auth(credentials.Credentials(name, secret), "dynamodb", "eu-west-1").add_auth(request)
+        auth.SigV4Auth(credentials.Credentials(name, secret), "dynamodb", region).add_auth(request)
         return dict(request.headers)
 
     return TableClient(host, sign)

@@ -38,7 +38,7 @@ Status Ignoring(const Result<T>& result) {
 
 Async<Status> DeleteReplica(table::TableHandler* tables, table::TablePtr table) {
   table::Definition next = table->definition;
-  table::BeginDeletion(&next);
+  if (Status begun = table::BeginDeletion(&next); !begun) co_return begun;
   co_return Ignoring(co_await tables->Replace(table, std::move(next), tables->NewDeadline()));
 }
 

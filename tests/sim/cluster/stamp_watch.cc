@@ -51,10 +51,12 @@ void StampWatch::OnStored(const std::string& name, const ObjectKey& key, const O
         site.begun[PartitionIn(key.bucket, key.key)].try_emplace(table::IdOf(key.bucket), UINT64_MAX).first->second;
     first = std::min(first, object.timestamp);
   }
-  if (kind == table::BucketKind::kItems && value.tombstone) site.keys[key.key].try_emplace(object.timestamp);
+  const uint64_t id = kind == table::BucketKind::kItems ? table::IdOf(key.bucket) : 0;
+  if (id != 0 && std::ranges::count(site.tables, id) == 0) site.tables.push_back(id);
+  if (id != 0 && value.tombstone) site.keys[key.key].try_emplace(object.timestamp, id);
   const Stamp stamp = StampIn(key.bucket, object);
   if (!stamp) return;
-  site.keys[key.key][object.timestamp] = stamp;
+  site.keys[key.key][object.timestamp] = {id, stamp};
   site.highest[key.key] = std::max(site.highest[key.key], stamp);
   births_[key.key].try_emplace(*stamp, name, group_->world.now(), object.timestamp);
 }
@@ -95,7 +97,9 @@ std::vector<table::ItemStamp> StampWatch::StampsOfLastReplica(const std::string&
   std::vector<table::ItemStamp> stamps;
   const auto history = sites_.at(site).keys.find(key);
   if (history == sites_.at(site).keys.end()) return stamps;
-  for (const auto& [version, stamp] : history->second) {
+  for (const auto& [version, stored] : history->second) {
+    const auto& [id, stamp] = stored;
+    if (id != 0 && id != sites_.at(site).tables.back()) continue;
     // An earlier replica's graves are gone.
     const bool is_earlier = version < BeginOf(site, key);
     if (is_earlier) stamps.clear();

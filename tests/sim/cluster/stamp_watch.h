@@ -29,11 +29,15 @@ class StampWatch {
   bool WasBuried(const Bytes& key, const table::ItemStamp& stamp) const;
 
  private:
-  // By version. nullopt: the tombstone of the item.
-  using History = std::map<consistent::Version, Stamp>;
+  struct Stored {
+    uint64_t table = 0;  // 0 for a grave.
+    Stamp stamp = {};    // nullopt: the tombstone of the item.
+  };
+  using History = std::map<consistent::Version, Stored>;
   struct Site {
     std::map<Bytes, History> keys;
     std::map<Bytes, Stamp> highest;
+    std::vector<uint64_t> tables;  // A replica that is added again has another id.
     // By partition and replica: the version of the first record.
     std::map<uint32_t, std::map<table::ReplicaId, consistent::Version>> begun;
   };

@@ -37,6 +37,13 @@ Async<Answer> DescribeKinesisStreamingDestination(Request* request) {
       json::object{{"TableName", (*table)->definition.name}, {"KinesisDataStreamDestinations", json::array()}});
 }
 
+Async<Answer> DescribeTableReplicaAutoScaling(Request* request) {
+  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/false);
+  if (!table && table.error().code != Errc::kNotFound) co_return Fail(table.error());
+  if (table && (*table)->definition.replication) co_return Invalid("The auto scaling of replicas is not supported");
+  co_return co_await FindNothing(request);
+}
+
 Async<Answer> ListNothing(Request* request) {
   const std::string_view operation = request->operation;
   co_return fmt::format(R"({{"{}":[]}})", operation == "ListExports"        ? "ExportSummaries"

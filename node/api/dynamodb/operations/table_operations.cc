@@ -23,8 +23,6 @@ Answer Described(const Request& request, const Result<table::Definition>& defini
   return Wrapped("TableDescription", DescriptionOf(request, *definition));
 }
 
-bool IsProtected(Parameter settings) { return settings["DeletionProtectionEnabled"].flag(); }
-
 // nullptr: the table can be changed.
 const char* WhyInUse(const table::Definition& definition) {
   if (StatusOf(definition) == table::State::kActive) return nullptr;
@@ -35,16 +33,17 @@ const char* WhyInUse(const table::Definition& definition) {
 table::NewReplica NewReplicaOf(const table::Definition& source, std::string site) {
   json::value settings = SettingsOf(source);
   const bool is_protected = IsProtected(settings);
+  const bool is_encrypted = static_cast<bool>(Parameter(settings)["SSESpecification"]["KMSMasterKeyId"]);
   for (const char* name : {"Tags", "DeletionProtectionEnabled", "Restore"}) settings.get_object().erase(name);
   DisableRecovery(&settings);
-  return {std::move(site), json::serialize(settings), is_protected};
+  return {std::move(site), json::serialize(settings), is_protected, is_encrypted};
 }
 
 Async<Result<table::Definition>> ChangeReplicas(Request* request) {
   const Parameter change = (*request)["ReplicaUpdates"].elements().front();
   if (Status may = request->Authorize(Permission::kReplicateTable, request->table_name()); !may)
     co_return Fail(std::move(may.error()));
-  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/false);
+  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/!change["Create"]);
   if (!table) co_return Fail(table.error());
   std::string site = ToLower(Trimmed(change[change["Create"] ? "Create" : "Delete"]["RegionName"].text()));
   table::ReplicaHandler* const replicas = request->env->replicas;
@@ -56,13 +55,16 @@ Async<Result<table::Definition>> ChangeReplicas(Request* request) {
   co_return added;
 }
 
-Status MarkDeleted(table::Definition* definition, json::value* settings) {
+Status MarkDeleted(const Request* request, table::Definition* definition, json::value* settings) {
+  if (Status may =
+          definition->replication ? request->Authorize(Permission::kReplicateTable, definition->name) : Status();
+      !may)
+    return may;
   // What a failed restore has left is not protected.
   if (IsProtected(*settings) && definition->state == table::State::kActive)
     return Invalid(
         "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.");
-  table::BeginDeletion(definition);
-  return {};
+  return table::BeginDeletion(definition);
 }
 
 Status SetTtl(Parameter ttl, table::Definition* definition, json::value* /*settings*/) {
@@ -98,6 +100,10 @@ Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionCh
     json::value settings = SettingsOf(next);
     if (Status valid = change(&next, &settings); !valid) co_return Fail(std::move(valid.error()));
     next.settings = json::serialize(settings);
+    for (table::Index& index : next.schema.indexes) {
+      const Parameter own = Parameter(settings)["Indexes"][index.name];
+      index.settings = next.replication && index.id == 0 ? json::serialize(own ? *own : json::object()) : "";
+    }
     if (next.replication) next.replication->is_protected = IsProtected(settings);
     Async<Result<table::Definition>> replace =
         next.replication ? request->env->replicas->Replace(*table, std::move(next), request->deadline)
@@ -157,7 +163,7 @@ Async<Answer> UpdateTable(Request* request) {
 }
 
 Async<Answer> DeleteTable(Request* request) {
-  co_return Described(*request, co_await ChangeDefinition(request, MarkDeleted));
+  co_return Described(*request, co_await ChangeDefinition(request, std::bind_front(MarkDeleted, request)));
 }
 
 Async<Answer> DescribeTable(Request* request) {

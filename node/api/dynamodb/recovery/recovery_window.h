@@ -32,7 +32,7 @@ std::optional<RecoveryWindow> RecoveryWindowOf(uint64_t table_id, Parameter sett
 // ValidationException: there is no log. ContinuousBackupsUnavailableException: the log is not current.
 Status CheckLog(const LogStatus& log);
 bool AsksForRecovery(uint64_t table_id, Parameter settings);
-// Fails unless the table is protected afterwards: as CheckLog, or because the log keeps fewer days or is late.
+// Fails unless the table is protected afterwards: as CheckLog, or because the log keeps fewer days.
 Status EnableRecovery(uint64_t table_id, uint32_t days, const LogStatus& log, json::value* settings);
 void DisableRecovery(json::value* settings);
 

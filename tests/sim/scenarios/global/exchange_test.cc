@@ -54,14 +54,14 @@ TEST(Exchange, WriteAfterAPurgeWinsAgainstTheGraveElsewhere) {
 
 TEST(Exchange, NewReplicaWritesAboveTheGravesThatItNeverGot) {
   ExchangeHoldsOnlyWithout("purged-time-stays", [](ThreeSites& s) {
-    s.eu.now = s.us.now += 100 * kSecond;
+    const WallMicros deleted = s.eu.now = s.us.now += 100 * kSecond;
     s.eu.Delete("k");
     s.Exchange();
     s.eu.Purge();
     s.us.Purge();
     s.AddThird();
     s.ap.Put("k", "new");
-    return s.ap.objects[s.ap.NameOf("k")].siblings.front().last_modified_us > s.eu.now;
+    return s.ap.objects[s.ap.NameOf("k")].siblings.front().last_modified_us > deleted;
   });
 }
 

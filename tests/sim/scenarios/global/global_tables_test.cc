@@ -44,6 +44,12 @@ class GlobalSites : public SharedSites {
     const table::TablePtr table = Must(Load(site));
     return At(site, ReplicasAt(site).Add(table, {other}, DeadlineAt(site)));
   }
+  Result<table::Definition> DeleteAt(const std::string& site) {
+    const table::TablePtr table = Must(Load(site));
+    table::Definition next = table->definition;
+    if (Status begun = table::BeginDeletion(&next); !begun) return Fail(begun.error());
+    return At(site, ReplicasAt(site).Replace(table, next, DeadlineAt(site)));
+  }
   Result<table::Definition> ChangeTable(const std::string& site, void (*change)(table::Definition*)) {
     const table::TablePtr table = Must(Load(site));
     table::Definition next = table->definition;
@@ -106,7 +112,7 @@ class GlobalSites : public SharedSites {
   size_t at = 0;
 };
 
-void GlobalHoldsOnlyWithout(std::string_view bug, bool (*holds)(GlobalSites&)) {
+void GlobalHoldsOnlyWithout(std::string_view bug, const std::function<bool(GlobalSites&)>& holds) {
   for (const std::string_view planted : {kNoBug, bug}) {
     GlobalSites group(planted);
     EXPECT_EQ(holds(group), planted == kNoBug) << "planted: " << planted;
@@ -197,7 +203,7 @@ TEST(GlobalTables, BatchHasTheItemsOfAMajority) {
 TEST(GlobalTables, ReplicaThatLeavesRefusesWrites) {
   GlobalHoldsOnlyWithout("leaver-takes-writes", [](GlobalSites& group) {
     group.Cut("a", "b");
-    Must(group.ChangeTable("b", table::BeginDeletion));
+    Must(group.DeleteAt("b"));
     return !group.Write("b", {.item = group.Order("k")});
   });
 }
@@ -206,7 +212,7 @@ TEST(GlobalTables, ReplicaLeavesOnlyAfterItsWrites) {
   GlobalHoldsOnlyWithout("leaver-awaits-no-proof", [](GlobalSites& group) {
     group.Cut("a", "b");
     Must(group.Write("b", {.item = group.Order("k")}));
-    Must(group.ChangeTable("b", table::BeginDeletion));
+    Must(group.DeleteAt("b"));
     group.world.RunFor(30s);
     group.network.cuts.clear();
     EXPECT_TRUE(group.AwaitGone("b"));
@@ -214,6 +220,35 @@ TEST(GlobalTables, ReplicaLeavesOnlyAfterItsWrites) {
     EXPECT_FALSE(group.DefinitionAt("a").replication);
     return group.TagOf("a", "k") == "tag";
   });
+}
+
+TEST(GlobalTables, TableSurvivesTwoSitesThatDeleteEachOthersReplica) {
+  GlobalHoldsOnlyWithout("asked-replica-leaves-anyway", [](GlobalSites& group) {
+    Must(group.Write("a", {.item = group.Order("k")}));
+    group.network.delay = 300ms;
+    const table::TablePtr at_a = Must(group.Load("a")), at_b = Must(group.Load("b"));
+    const auto remove = [](Async<Result<table::Definition>> removal) -> Async<> {
+      static_cast<void>(co_await std::move(removal));
+    };
+    group["a"].node(0).scope(0).Spawn(remove(group.ReplicasAt("a").Remove(at_a, "b", group.DeadlineAt("a"))));
+    group["b"].node(0).scope(0).Spawn(remove(group.ReplicasAt("b").Remove(at_b, "a", group.DeadlineAt("b"))));
+    group.world.RunFor(2min);
+    return std::ranges::any_of(group.names(), [&group](const std::string& site) {
+      return group.Load(site) && group.TagOf(site, "k") == "tag";
+    });
+  });
+}
+
+TEST(GlobalTables, TableMovesToAReplicaThatIsStillJoining) {
+  GlobalSites group(kNoBug, 3);
+  Must(group.Write("a", {.item = group.Order("k")}));
+  Must(group.AddReplica("a", "c"));
+  group.Cut("a", "c");
+  for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
+  group.world.RunFor(1min);
+  group.network.cuts.clear();
+  for (const char* site : {"a", "b"}) EXPECT_TRUE(group.AwaitGone(site));
+  EXPECT_EQ(group.TagOf("c", "k"), "tag");
 }
 
 TEST(GlobalTables, DrainWaitsForACommittedTransaction) {
@@ -231,6 +266,9 @@ TEST(GlobalTables, ReplicaThatHasLostOnlyArrivalsGetsThemAgain) {
     group.Snapshot("b");
     Must(group.Write("a", {.item = group.Order("k")}));
     group.AwaitReplicas();
+    // Its new leaders ask for a batch, which has a later witness.
+    group.RestartWith("a", &SimDisk::TakeSnapshot);
+    group.world.RunFor(2min);
     group.Rewind("b");
     return group.TagOf("b", "k") == "tag";
   });
@@ -250,10 +288,86 @@ TEST(GlobalTables, StaleReplicaRefusesClientsUntilItIsAddedAgain) {
     return group.At(site, group.ReplicasAt(site).Remove(table, other, group.DeadlineAt(site)));
   };
   EXPECT_THAT(remove("b", "a").error().message, HasSubstr("stale"));
+  EXPECT_THAT(group.DeleteAt("a").error().message, HasSubstr("the only replica of the table that is not stale"));
+  EXPECT_NE(group.StatusOf("a").lag, 0s);
+  const uint64_t first_life = group.DefinitionAt("b").schema.id;
   Must(remove("a", "b"));
   EXPECT_EQ(group.Await([&group] { return group.AddReplica("a", "b") ? "" : "it is refused"; }), "");
   group.AwaitReplicas();
   EXPECT_EQ(group.TagOf("b", "k"), "tag");
+  // A restore from the log would otherwise bring back the items of the stale replica.
+  EXPECT_NE(group.DefinitionAt("b").schema.id, first_life);
+}
+
+TEST(GlobalTables, SnapshotFromBeforeTheReplicaIsStale) {
+  for (const char* site : {"a", "b"}) {
+    GlobalHoldsOnlyWithout("forgotten-replica-is-gone", [site](GlobalSites& group) {
+      const auto delete_b = [&group] {
+        Must(group.DeleteAt("b"));
+        EXPECT_TRUE(group.AwaitGone("b"));
+        group.AwaitReplicas();
+      };
+      // The snapshot of b has an earlier replica, and that of a has an ordinary table.
+      group.Snapshot("b");
+      delete_b();
+      group.Snapshot("a");
+      Must(group.AddReplica("a", "b"));
+      group.AwaitReplicas();
+      group.Rewind(site);
+      return group.TagOf(site, "k").find("stale") != std::string::npos;
+    });
+  }
+}
+
+TEST(GlobalTables, SnapshotWithADeletedReplicaMakesNoOtherSiteStale) {
+  GlobalSites group;
+  group.Snapshot("b");
+  Must(group.DeleteAt("b"));
+  EXPECT_TRUE(group.AwaitGone("b"));
+  group.AwaitReplicas();
+  group.Rewind("b");
+  EXPECT_EQ(group.TagOf("a", "k"), "absent");
+}
+
+TEST(GlobalTables, FastClockOfOneSiteDecidesNoConflictAboutOtherItems) {
+  GlobalSites group;
+  for (size_t node = 0; node < 3; ++node) group["a"].node(node).SetSkew(2h);
+  Must(group.Write("a", {table::WriteItem::Kind::kDelete, group.Order("k")}));
+  group.world.RunFor(3min);
+  for (size_t node = 0; node < 3; ++node) group["a"].node(node).SetSkew(0s);
+  group.AwaitReplicas();
+  group.Cut("a", "b");
+  std::vector<std::string> keys;
+  for (int i = 0; keys.size() < 2; ++i) {
+    if (group.PartitionOf(std::to_string(i)) == group.PartitionOf("k")) keys.push_back(std::to_string(i));
+  }
+  for (const auto& [site, key] : {std::pair("a", 0), {"b", 0}, {"b", 1}, {"a", 1}}) {
+    Must(group.Write(site, {.item = group.Order(keys[key], site)}));
+    group.world.RunFor(2s);
+  }
+  group.network.cuts.clear();
+  group.CatchUp();
+  EXPECT_EQ(group.TagOf("a", keys[0]) + group.TagOf("a", keys[1]), "ba");
+}
+
+TEST(GlobalTables, TransactionsWithTheSameEarlierTimeHaveOneWinner) {
+  constexpr int kItems = 10;
+  GlobalSites group;
+  const auto write_all = [&group](const char* site, const char* tag) {
+    const table::TablePtr table = Must(group.Load(site));
+    std::vector<table::TableWrite> writes(kItems, {table, {}});
+    for (int i = 0; i < kItems; ++i) writes[i].write.item = group.Order(std::to_string(i), tag);
+    Must(group.At(site, group.TablesAt(site).Transact(writes, "", group.DeadlineAt(site))));
+  };
+  for (size_t node = 0; node < 3; ++node) group["a"].node(node).SetSkew(20s);
+  write_all("a", "early");
+  for (size_t node = 0; node < 3; ++node) group["a"].node(node).SetSkew(0s);
+  group.AwaitReplicas();
+  group.Cut("a", "b");
+  for (const char* site : {"a", "b"}) write_all(site, site);
+  group.network.cuts.clear();
+  group.CatchUp();
+  for (int i = 1; i < kItems; ++i) EXPECT_EQ(group.TagOf("a", std::to_string(i)), group.TagOf("a", "0"));
 }
 
 TEST(GlobalTables, NewReplicaMakesNoSiteLate) {

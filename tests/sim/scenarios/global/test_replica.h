@@ -55,6 +55,7 @@ class TestReplica {
     return TextIn(Must(DecodeStoredItem(object.siblings.front().content.value)).item, "value");
   }
   void Purge() {
+    now += kSecond / 1000;  // A stamp may be a few microseconds ahead.
     Must(Run(PurgeGraves{id(), UINT64_MAX}, {}, Range{layout.Bucket(BucketKind::kGraves, id())}.Within(partition())));
   }
 

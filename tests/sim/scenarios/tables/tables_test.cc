@@ -51,6 +51,18 @@ TEST(Tables, ItemWhoseTimeIsMoreThanFiveYearsPastStays) {
   EXPECT_EQ(cluster.Scan(), staying);
 }
 
+TEST(Tables, ItemStillExpiresAfterAllClocksWereDecadesAhead) {
+  OrdersCluster cluster;
+  cluster.Write(cluster.Order(1, "tag", 1, cluster.client_clock().WallNow() / 1'000'000 + 90));
+  for (const Duration skew : {Duration(std::chrono::years(25)), Duration(0)}) {
+    EXPECT_EQ(cluster.Scan().size(), 1);
+    for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(skew);
+    cluster.RunFor(1min);
+  }
+  cluster.RunFor(2min);
+  EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
+}
+
 // The expirer may be about to delete any note that is due.
 TEST(Tables, ItemThatIsWrittenAfterItsTimeGetsANoteThatIsNotYetDue) {
   OrdersCluster cluster;
