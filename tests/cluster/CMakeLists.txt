@@ -19,8 +19,8 @@ function(other_release name oldest newest)
   target_link_libraries(${name} PRIVATE dynamo_node)
   add_dependencies(cluster_test ${name})
 endfunction()
-other_release(dynamo-node-next 1 13)
-other_release(dynamo-node-far 14 15)
+other_release(dynamo-node-next 1 14)
+other_release(dynamo-node-far 15 16)
 target_compile_definitions(cluster_test PRIVATE
   DYNAMO_NEXT_NODE_BINARY="$<TARGET_FILE:dynamo-node-next>" DYNAMO_FAR_NODE_BINARY="$<TARGET_FILE:dynamo-node-far>")
 # Also a smoke test, and therefore a separate program.

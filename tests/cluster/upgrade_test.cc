@@ -56,16 +56,16 @@ TEST_F(UpgradeTest, NodesOfTwoReleasesWorkTogether) {
   for (size_t i = 0; i < cluster_.size(); ++i) {
     ASSERT_NO_FATAL_FAILURE(RestartWith(i, DYNAMO_NEXT_NODE_BINARY));
     ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.IsWhole(); }));
-    std::cout << fmt::format("{} of 4 nodes support versions 1 to 13\n", i + 1);
-    // No other node supports version 13 yet when the first one is upgraded.
-    if (i == 0) EXPECT_EQ(ConnectionsAccepted(cluster_.node(0), 13), 0u);
+    std::cout << fmt::format("{} of 4 nodes support versions 1 to 14\n", i + 1);
+    // No other node supports version 14 yet when the first one is upgraded.
+    if (i == 0) EXPECT_EQ(ConnectionsAccepted(cluster_.node(0), 14), 0u);
   }
-  EXPECT_GT(ConnectionsAccepted(cluster_.node(0), 13), 0u);
-  EXPECT_EQ(ConnectionsAccepted(cluster_.node(3), 12), 0u);
+  EXPECT_GT(ConnectionsAccepted(cluster_.node(0), 14), 0u);
+  EXPECT_EQ(ConnectionsAccepted(cluster_.node(3), 13), 0u);
   ASSERT_NO_FATAL_FAILURE(RestartWith(1, DYNAMO_NODE_BINARY));
   ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.IsWhole(); }));
-  EXPECT_GT(ConnectionsAccepted(cluster_.node(3), 12), 0u);
-  EXPECT_EQ(ConnectionsAccepted(cluster_.node(1), 13), 0u);
+  EXPECT_GT(ConnectionsAccepted(cluster_.node(3), 13), 0u);
+  EXPECT_EQ(ConnectionsAccepted(cluster_.node(1), 14), 0u);
   ExpectHardlyAFailureAndNothingLost();
 }
 
@@ -78,8 +78,8 @@ TEST_F(UpgradeTest, RejectsANodeWithAnIncompatibleRelease) {
   const auto logged = [&](size_t node, const std::string& text) {
     return Eventually(seconds(30), [&] { return cluster_.node(node).Log().find(text) != std::string::npos; });
   };
-  EXPECT_TRUE(logged(0, "the peer supports protocol versions 14 to 15, this node 1 to 12"));
-  EXPECT_TRUE(logged(2, "the peer supports protocol versions 1 to 12, this node 14 to 15"));
+  EXPECT_TRUE(logged(0, "the peer supports protocol versions 15 to 16, this node 1 to 13"));
+  EXPECT_TRUE(logged(2, "the peer supports protocol versions 1 to 13, this node 15 to 16"));
   EXPECT_FALSE(cluster_.IsWhole());
   ASSERT_NO_FATAL_FAILURE(RestartWith(2, DYNAMO_NODE_BINARY));
   ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.IsWhole(); }));

@@ -187,7 +187,7 @@ Result<Arrived> Exchange::Serve(Arrive arrive) {
   if (!outcome) return Fail(outcome.error());
   ReplicaRecord::Other* const sender = record_ ? record_->Find(arrive.sender) : nullptr;
   Result<uint64_t> stored = 0;
-  if (*outcome == Arrived::Outcome::kAccepted) {
+  if (sender != nullptr && *outcome == Arrived::Outcome::kAccepted) {
     stored = StoreEntries(std::move(arrive.batch.entries));
     if (!stored) return Fail(std::move(stored.error()));
     sender->mark = std::move(arrive.batch.mark);

@@ -77,7 +77,7 @@ Async<Status> TableCut::RunRound(FeedReader::Seals* seals) {
 
 // No snapshot has a change above the highest clock that the partitions show afterwards.
 Async<Status> TableCut::Choose() {
-  constexpr table::Stamp kMicrosOfMilli = 1000;
+  constexpr table::Stamp kStampsOfMilli = 1000;
   FeedReader::Seals seals;
   const Status copied = co_await RunRound(&seals);
   cut_.mutable_versions()->Resize(static_cast<int>(seals.of_partitions.size()), 0);
@@ -86,9 +86,9 @@ Async<Status> TableCut::Choose() {
   }
   if (!whole_ || std::ranges::count(cut_.versions(), 0) > 0) co_return copied;
   // Tools name times in milliseconds.
-  cut_.set_stamp((seals.round.clock() / kMicrosOfMilli + 1) * kMicrosOfMilli);
+  cut_.set_stamp((seals.round.clock() / kStampsOfMilli + 1) * kStampsOfMilli);
   cut_.set_time_us(seals.round.ahead_us() == 0 ? cut_.stamp()
-                                               : TimeOfCuts(*node_->shard) / kMicrosOfMilli * kMicrosOfMilli);
+                                               : TimeOfCuts(*node_->shard) / kStampsOfMilli * kStampsOfMilli);
   co_return Status{};
 }
 
