@@ -170,6 +170,11 @@ class Replicas(unittest.TestCase):
         self.us.call("TagResource", ResourceArn=self.described(self.eu)["TableArn"], Tags=[{"Key": "at", "Value": "eu"}])
         for client, keys in ((self.us, ["team"]), (self.eu, ["at"])):
             self.assertEqual([tag["Key"] for tag in client.call("ListTagsOfResource", ResourceArn=self.described(client)["TableArn"])["Tags"]], keys)
+        through_us.call("DescribeStream", StreamArn=self.described(through_us)["LatestStreamArn"])
+        self.assertIn("has reached another site", through_us.send("DeleteTable", {"TableName": self.table})["message"])
+        self.call(self.eu, "UpdateTable", DeletionProtectionEnabled=False)
+        self.call(self.eu, "DeleteTable")
+        eventually(lambda: not replicas_of(self.us, self.table))
         self.assertIn("has reached another site", through_us.send("DeleteTable", {"TableName": self.table})["message"])
 
     def test_the_next_plan_of_opentofu_is_empty(self) -> None:

@@ -51,10 +51,8 @@ bool HasOther(const Replication& replication, ReplicaPhase phase) {
   });
 }
 
-// False if there are none. This site's replica is not stale.
-bool AreOthersStale(const Replication& replication) {
-  const std::vector<ListedReplica>& all = replication.shared.replicas;
-  return all.size() > 1 && std::ranges::count(all, ReplicaPhase::kStale, &ListedReplica::phase) + 1 == std::ssize(all);
+bool HasHeir(const Replication& replication) {
+  return HasOther(replication, ReplicaPhase::kActive) || HasOther(replication, ReplicaPhase::kJoining);
 }
 
 void Stay(Replication* replication) {
@@ -181,10 +179,13 @@ void Conclude(Definition* definition) {
   const Shared& shared = replication.shared;
   const bool is_removed = std::ranges::binary_search(shared.removed, replication.self);
   // Rule G22.
-  if (replication.phase() == ReplicaPhase::kLeaving && !is_removed && !HasOther(replication, ReplicaPhase::kActive) &&
-      !HasOther(replication, ReplicaPhase::kJoining) && (replication.is_asked_to_leave || AreOthersStale(replication)))
+  if (replication.phase() == ReplicaPhase::kLeaving && !is_removed && !HasHeir(replication) &&
+      (replication.is_asked_to_leave || HasOther(replication, ReplicaPhase::kStale)))
     Stay(&replication);
-  if (shared.replicas.size() > 1 && !is_removed) return Reshape(shared.shape, &definition->schema);
+  const bool has_no_source =
+      definition->state == State::kCreating && shared.replicas.front().id == replication.self &&
+      std::ranges::count(shared.replicas, ReplicaPhase::kJoining, &ListedReplica::phase) == std::ssize(shared.replicas);
+  if (shared.replicas.size() > 1 && !is_removed && !has_no_source) return Reshape(shared.shape, &definition->schema);
   if (definition->state == State::kCreating || replication.phase() == ReplicaPhase::kLeaving)
     definition->state = State::kDeleting;
   if (definition->state != State::kDeleting) definition->replication.reset();
@@ -192,7 +193,7 @@ void Conclude(Definition* definition) {
 
 void RemoveLostReplica(ReplicaId id, Replication* replication) {
   RemoveReplica(id, replication);
-  if (replication->shared.replicas.size() == 1 && replication->phase() == ReplicaPhase::kLeaving) Stay(replication);
+  if (!HasHeir(*replication) && replication->phase() == ReplicaPhase::kLeaving) Stay(replication);
 }
 
 Status BeginDeletion(Definition* definition) {
@@ -201,7 +202,7 @@ Status BeginDeletion(Definition* definition) {
     definition->state = State::kDeleting;
     return {};
   }
-  if (AreOthersStale(*replication))
+  if (!HasHeir(*replication) && HasOther(*replication, ReplicaPhase::kStale))
     return Fail(Errc::kInvalidArgument,
                 "This is the only replica of the table that is not stale: delete the others first");
   SetPhase(replication->self, ReplicaPhase::kLeaving, &*replication);

@@ -28,7 +28,7 @@ Result<Definition> AsNewReplica(const Definition& offered, ReplicaId self, const
 // These change the replication of a global table. Call Conclude after them.
 void MergeShared(const Shared& heard, Replication* replication);
 void RemoveReplica(ReplicaId id, Replication* replication);
-// Its site was removed. If this replica was leaving for that one alone, it stays.
+// It is gone without having left. If this replica was leaving for that one alone, it stays.
 void RemoveLostReplica(ReplicaId id, Replication* replication);
 void SetPhase(ReplicaId id, ReplicaPhase phase, Replication* replication);
 

@@ -31,8 +31,10 @@ void PartitionReplica::OnNews(const Surroundings::ReplicaNews& news) {
   outbox_.end = std::max(outbox_.end, news.outbox_end);
   ++outbox_.appends;
   if (const auto sender = senders_.find(news.restarted); sender != senders_.end()) sender->second.Probe();
-  is_stale_ |= news.is_stale;
-  if (is_stale_) job_.Wake();
+  if (!news.is_stale) return;
+  // The step may not be decided: a deposed leader does not know the witnesses of its successor.
+  adopted_ = 0;
+  job_.Wake();
 }
 
 void PartitionReplica::OnRecord(const ReplicaRecord& record) {

@@ -20,7 +20,9 @@ std::vector<TablePtr> TablesOf(const GlobalContext& context) {
 bool HasLeft(const Replication& own, const ReplicaProgress& progress, const std::map<ReplicaId, ReplicaPhase>& heard) {
   bool has_heir = false, all_leave = !own.is_asked_to_leave;
   for (const ReplicaProgress::Toward& toward : progress.others) {
-    if (own.shared.Find(toward.other)->phase == ReplicaPhase::kStale) continue;
+    const bool is_stale = own.shared.Find(toward.other)->phase == ReplicaPhase::kStale;
+    all_leave &= !is_stale;
+    if (is_stale) continue;
     const auto phase = heard.find(toward.other);
     if (!toward.proved || phase == heard.end()) return false;
     has_heir |= phase->second == ReplicaPhase::kActive;
@@ -129,7 +131,7 @@ Async<Status> ReplicaKeeper::OnGreeted(TablePtr table, ListedReplica other, Gree
     if (!is_stale) co_return Fail(is_stale.error());
     if (*is_stale) greeted = {kSame, ReplicaPhase::kStale};
   }
-  if (greeted.finding == kSame || greeted.finding == kDiffers) heard_[other.id] = greeted.phase;
+  if (greeted.knows_that_caller_leaves) heard_[other.id] = greeted.phase;
   Result<Shared> heard;
   if (greeted.finding == kDiffers) {
     const Tell tell{RouteTo(*table, other.id), Tell::Kind::kMerge, own.replication->shared};
@@ -139,9 +141,12 @@ Async<Status> ReplicaKeeper::OnGreeted(TablePtr table, ListedReplica other, Gree
   if (!valid) co_return valid;
   GlobalContext::Change change = [id = other.id, greeted, heard = *std::move(heard)](Definition* definition) {
     Replication* const replication = &*definition->replication;
-    if (greeted.finding == kGone || greeted.finding == kCallerRemoved) {
+    const ListedReplica* const listed = replication->shared.Find(id);
+    if (greeted.finding == kGone && listed != nullptr && listed->phase != ReplicaPhase::kLeaving) {
+      RemoveLostReplica(id, replication);
+    } else if (greeted.finding == kGone || greeted.finding == kCallerRemoved) {
       RemoveReplica(greeted.finding == kGone ? id : replication->self, replication);
-    } else if (replication->shared.Find(id) != nullptr) {
+    } else if (listed != nullptr) {
       SetPhase(id, greeted.phase, replication);
       if (greeted.finding == kDiffers) MergeShared(heard, replication);
     }

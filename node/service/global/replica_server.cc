@@ -108,10 +108,11 @@ Async<Result<Greet::Reply>> ReplicaServer::Answer(std::string /*site*/, Greet gr
     Greeted& answer = answers.emplace_back(kGone);
     if (table == nullptr) continue;
     const Replication& own = *table->definition.replication;
+    const ListedReplica* const caller = own.shared.Find(route.from);
     answer = {HasRemoved(own.shared, route.from) ? kCallerRemoved
               : hash == HashOfShared(own.shared) ? kSame
                                                  : kDiffers,
-              own.phase()};
+              own.phase(), caller != nullptr && caller->phase == ReplicaPhase::kLeaving};
   }
   co_return answers;
 }
@@ -225,8 +226,10 @@ Async<Result<bool>> ReplicaServer::Answer(std::string site, Remind remind) {
       (*table)->schema().seed_of_keys() != remind.seed_of_keys)
     co_return false;
   const Definition& own = (*table)->definition;
-  if (own.highest_rank >= remind.shared.Find(route.to)->rank)
-    co_return own.replication&& own.replication->self == route.to;
+  if (own.replication && own.replication->self == route.to) co_return true;
+  // The caller has become active only after the older replicas have listed it.
+  if (own.highest_rank >= std::max(remind.shared.Find(route.to)->rank, remind.shared.Find(route.from)->rank))
+    co_return false;
   if (Status valid = CheckShared(remind.shared, own.schema.key); !valid) co_return Fail(std::move(valid.error()));
   GlobalContext::Change become_stale = [this, &remind](Definition* definition) {
     Replication& replication = definition->replication.emplace(remind.route.to);

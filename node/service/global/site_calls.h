@@ -34,8 +34,9 @@ struct Greeted {
 
   Finding finding = Finding::kSame;
   ReplicaPhase phase = ReplicaPhase::kJoining;
+  bool knows_that_caller_leaves = false;
 
-  static auto Fields(auto& self) { return std::tie(self.finding, self.phase); }
+  static auto Fields(auto& self) { return std::tie(self.finding, self.phase, self.knows_that_caller_leaves); }
 };
 
 // Asks for each replica whether it exists, and has the caller's list and shape.

@@ -37,6 +37,20 @@ Answer DecodeAnswerOfSite(const std::string& site, const Bytes& encoded) {
   return Fail(Errc::kUnavailable, std::move(message));
 }
 
+// The client reads the stream at this endpoint.
+Answer WithOwnStream(const Request& request, const table::Definition& definition, const std::string& described) {
+  json::value answer = *ParseJson(described);
+  if (!answer.is_object()) return Fail(table::MalformedRecord());
+  json::value& table = answer.get_object()["Table"];
+  if (!table.is_object()) return Fail(table::MalformedRecord());
+  for (const char* member : {"LatestStreamLabel", "LatestStreamArn"}) table.get_object().erase(member);
+  if (const std::string& label = definition.latest_stream_label; !label.empty()) {
+    table.get_object()["LatestStreamLabel"] = label;
+    table.get_object()["LatestStreamArn"] = request.ArnOfStream(definition.name, label);
+  }
+  return json::serialize(answer);
+}
+
 }  // namespace
 
 bool IsAboutOneReplica(std::string_view operation) {
@@ -59,10 +73,12 @@ Async<std::optional<Answer>> AskOtherRegion(Request* request) {
     co_return std::nullopt;
   const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/!request->only_reads);
   if (!table && table.error().code != Errc::kNotFound) co_return Fail(table.error());
-  if (!table || !(*table)->definition.replication || (*table)->definition.replication->shared.At(site) == nullptr)
-    co_return std::nullopt;
+  if (!table || !(*table)->definition.highest_rank) co_return std::nullopt;
+  const std::optional<table::Replication>& replication = (*table)->definition.replication;
+  const bool has_replica = replication && replication->shared.At(site) != nullptr;
+  if (!has_replica && request->only_reads) co_return std::nullopt;
   const std::string& name = (*table)->definition.name;
-  if (request->operation == "DeleteTable") {
+  if (!has_replica || request->operation == "DeleteTable") {
     co_return Invalid(
         "The request names the region {0}, but has reached another site of table {1}: name that site's region, or send "
         "the request to the endpoint of {0}",
@@ -74,7 +90,11 @@ Async<std::optional<Answer>> AskOtherRegion(Request* request) {
   const TimePoint now = request->env->clock->Now();
   const Result<Bytes> answer = co_await replicas->RunAtSite(
       *table, std::move(forwarded), now + (request->deadline - now) / (request->only_reads ? 2 : 1));
-  if (answer) co_return DecodeAnswerOfSite(site, *answer);
+  if (answer) {
+    Answer there = DecodeAnswerOfSite(site, *answer);
+    if (there && request->operation == "DescribeTable") there = WithOwnStream(*request, (*table)->definition, *there);
+    co_return there;
+  }
   if (request->only_reads) co_return std::nullopt;
   co_return Fail(Errc::kUnavailable,
                  fmt::format("The request names the region {}, but {}", site, answer.error().message));

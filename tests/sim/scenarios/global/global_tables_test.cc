@@ -239,6 +239,53 @@ TEST(GlobalTables, TableSurvivesTwoSitesThatDeleteEachOthersReplica) {
   });
 }
 
+TEST(GlobalTables, ReplicaStaysIfItsHeirLosesTheTable) {
+  GlobalSites group(kNoBug, 3);
+  group.Snapshot("c");
+  Must(group.AddReplica("a", "c"));
+  group.AwaitReplicas();
+  for (const char* site : {"a", "b"}) group.Cut(site, "c");
+  Must(group.Write("a", {.item = group.Order("k")}));
+  for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
+  group.Rewind("c");
+  group.network.cuts.clear();
+  group.world.RunFor(1min);
+  EXPECT_EQ(group.TagOf(group.Load("a") ? "a" : "b", "k"), "tag");
+}
+
+TEST(GlobalTables, DeletionAtEachSiteEndsTheTable) {
+  GlobalSites group;
+  for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
+  for (const char* site : {"a", "b"}) EXPECT_TRUE(group.AwaitGone(site));
+}
+
+TEST(GlobalTables, OneOfTwoSoundReplicasStaysBesideAStaleOne) {
+  GlobalSites group(kNoBug, 3);
+  Must(group.AddReplica("a", "c"));
+  group.AwaitReplicas();
+  group.Snapshot("c");
+  Must(group.Write("c", {.item = group.Order("k")}));
+  group.AwaitReplicas();
+  group.Rewind("c");
+  for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
+  group.world.RunFor(1min);
+  EXPECT_EQ(group.TagOf(group.Load("a") ? "a" : "b", "k"), "tag");
+}
+
+TEST(GlobalTables, SnapshotThatKnowsNoOtherRemainingReplicaIsStale) {
+  GlobalSites group(kNoBug, 3);
+  group.Snapshot("b");
+  Must(group.AddReplica("a", "c"));
+  group.AwaitReplicas();
+  Must(group.DeleteAt("a"));
+  EXPECT_TRUE(group.AwaitGone("a"));
+  group.Cut("b", "c");
+  group.Rewind("b");
+  group.network.cuts.clear();
+  group.world.RunFor(1min);
+  EXPECT_THAT(group.TagOf("b", "k"), HasSubstr("stale"));
+}
+
 TEST(GlobalTables, TableMovesToAReplicaThatIsStillJoining) {
   GlobalSites group(kNoBug, 3);
   Must(group.Write("a", {.item = group.Order("k")}));
