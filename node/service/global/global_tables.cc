@@ -78,9 +78,9 @@ Async<Result<peer::SiteTableReply>> GlobalTables::ServeSite(std::string site, By
       2 * std::ranges::count_if(members, [this](NodeId id) { return shard_->IsUp(id); }) <= std::ssize(members))
     co_return Fail(std::move(reply.error()));
   peer::SiteTableReply answer;
-  if (reply) answer.set_reply(*std::move(reply));
   if (!reply) answer.set_code(static_cast<uint32_t>(reply.error().code));
   if (!reply) answer.set_error(std::move(reply.error().message));
+  if (reply) answer.set_reply(*std::move(reply));
   co_return answer;
 }
 
