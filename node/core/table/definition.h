@@ -138,13 +138,10 @@ struct Replication {
   ReplicaId self = 0;  // Is listed.
   Shared shared;
   std::vector<ReplicaId> sources = {};  // Listed before this replica. None: the table was made here.
-  bool is_protected = false;  // Against deletion. The API repeats that setting here, for the requests of other sites.
-  bool is_asked_to_leave = false;  // By another site, which meant to keep the table.
+  bool is_asked_to_leave = false;       // By another site, which meant to keep the table.
 
   ReplicaPhase phase() const { return shared.Find(self)->phase; }
-  static auto Fields(auto& self) {
-    return std::tie(self.self, self.shared, self.sources, self.is_protected, self.is_asked_to_leave);
-  }
+  static auto Fields(auto& self) { return std::tie(self.self, self.shared, self.sources, self.is_asked_to_leave); }
 };
 
 // What procedures need of a Replication. The catalog derives it.

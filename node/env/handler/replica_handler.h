@@ -10,7 +10,6 @@ namespace dynamo::table {
 struct NewReplica {
   std::string site;
   Bytes settings = {};
-  bool source_is_protected = false;  // As in Replication, of this site's table.
   bool needs_encryption = false;
 };
 

@@ -93,6 +93,12 @@ Async<Status> GlobalContext::ReadCatalog() {
   co_return Status{};
 }
 
+std::vector<TablePtr> GlobalContext::CopyOfAll() const {
+  std::vector<TablePtr> copy;
+  for (const auto& [id, table] : tables_) copy.push_back(table);
+  return copy;
+}
+
 // The catalog's copy has a later revision, which passes more fences.
 TablePtr GlobalContext::Find(ReplicaId self) const {
   const auto found = tables_.find(self);

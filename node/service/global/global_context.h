@@ -36,6 +36,8 @@ class GlobalContext {
   void KeepRefreshing(std::function<void()> on_change);
   // By this site's replica.
   const std::map<ReplicaId, TablePtr>& all() const { return tables_; }
+  // A refresh does not change it.
+  std::vector<TablePtr> CopyOfAll() const;
   // nullptr: this site does not have the replica.
   TablePtr Find(ReplicaId self) const;
 

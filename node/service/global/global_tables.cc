@@ -89,8 +89,7 @@ Async<Result<peer::LagReport::Replicas>> GlobalTables::SurveyAll() {
   if (!context.calls->HasMajority(kCatalogPartition))
     co_return Fail(Errc::kUnavailable, "no majority of the owners of the catalog is up");
   if (Status read = co_await context.Refresh(); !read) co_return Fail(std::move(read.error()));
-  std::vector<TablePtr> tables;
-  for (const auto& [id, table] : context.all()) tables.push_back(table);
+  const std::vector<TablePtr> tables = context.CopyOfAll();
   const std::vector<ReplicaProgress> progress = co_await Survey(context.calls, tables);
   peer::LagReport::Replicas replicas;
   for (size_t i = 0; i < tables.size(); ++i) {

@@ -96,7 +96,7 @@ Async<Result<Definition>> ReplicaChanges::Add(TablePtr table, NewReplica replica
   if (!invite.table.replication) {
     const ReplicaId self = shard->env.random->Secret() | 1;
     const ListedReplica first{self, shard->sites().name, table->definition.next_rank(), ReplicaPhase::kActive};
-    invite.table.replication = {self, {{first}, {}, ShapeOf(table->schema())}, {}, replica.source_is_protected};
+    invite.table.replication = {self, {{first}, {}, ShapeOf(table->schema())}};
   }
   Result<ListedReplica> created = co_await context_->Ask(replica.site, invite, answered_by);
   if (created && (created->site != replica.site || !CheckShared({{*created}}, table->schema().key)))
@@ -105,7 +105,7 @@ Async<Result<Definition>> ReplicaChanges::Add(TablePtr table, NewReplica replica
 
   GlobalContext::Change list = [&first = *invite.table.replication, &created, table](Definition* definition) -> Status {
     if (!definition->replication) {
-      // The settings have the protection against deletion.
+      // The new replica is a copy of the definition as it was.
       if (!HasShape(definition->schema, first.shared.shape) || definition->settings != table->definition.settings ||
           definition->highest_rank != table->definition.highest_rank)
         return InUse("The table has changed meanwhile: repeat the request in a minute");
@@ -178,7 +178,6 @@ Async<Result<Definition>> ReplicaChanges::Replace(TablePtr table, Definition nex
       for (Index& index : definition->schema.indexes) {
         if (next.schema.IndexWithId(index.id) != nullptr) index.settings.clear();
       }
-      definition->replication->is_protected = next.replication->is_protected;
     }
     const std::optional<Stream>& before = table->schema().stream;
     if (Encode(definition->schema.stream) == Encode(before)) {

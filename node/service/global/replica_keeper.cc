@@ -10,12 +10,6 @@ namespace {
 // The first source of a replica becomes one itself only after the invitation.
 constexpr WallMicros kSourceAwaitedMicros = 30'000'000;
 
-std::vector<TablePtr> TablesOf(const GlobalContext& context) {
-  std::vector<TablePtr> tables;
-  for (const auto& [id, table] : context.all()) tables.push_back(table);
-  return tables;
-}
-
 // Rules G16 and G22. Of two replicas that leave at once, at least one hears of the other's departure.
 bool HasLeft(const Replication& own, const ReplicaProgress& progress, const std::map<ReplicaId, ReplicaPhase>& heard) {
   bool has_heir = false, all_leave = !own.is_asked_to_leave;
@@ -57,7 +51,7 @@ void ReplicaKeeper::Review() {
 
 Async<Result<Duration>> ReplicaKeeper::Turn() {
   if (Status read = co_await context_->Refresh(); !read) co_return Fail(std::move(read.error()));
-  const std::vector<TablePtr> tables = TablesOf(*context_);
+  const std::vector<TablePtr> tables = context_->CopyOfAll();
   for (const TablePtr& table : tables) {
     const Status followed = co_await Apply(table, std::bind_front(&ReplicaKeeper::FollowTopology, this));
     if (!followed) co_return Fail(followed.error());

@@ -197,9 +197,9 @@ Async<Result<ListedReplica>> ReplicaServer::Answer(std::string site, Invite invi
 Async<Result<ReplicaPhase>> ReplicaServer::Answer(std::string site, Leave leave) {
   const Result<TablePtr> table = co_await TableOf(leave.route);
   if (!table) co_return Fail(table.error());
-  GlobalContext::Change begin = [site, from = leave.route.from](Definition* definition) -> Status {
+  GlobalContext::Change begin = [this, site, from = leave.route.from](Definition* definition) -> Status {
     if (!IsAt(definition->replication->shared, from, site)) return UnknownReplica();
-    if (definition->replication->is_protected)
+    if (context_->api.is_protected != nullptr && context_->api.is_protected(*definition))
       return Fail(Errc::kInvalidArgument, "its replica is protected against deletion: disable that there first");
     const bool leaves_by_itself =
         definition->replication->phase() == ReplicaPhase::kLeaving && !definition->replication->is_asked_to_leave;
@@ -231,11 +231,10 @@ Async<Result<bool>> ReplicaServer::Answer(std::string site, Remind remind) {
   if (own.highest_rank >= std::max(remind.shared.Find(route.to)->rank, remind.shared.Find(route.from)->rank))
     co_return false;
   if (Status valid = CheckShared(remind.shared, own.schema.key); !valid) co_return Fail(std::move(valid.error()));
-  GlobalContext::Change become_stale = [this, &remind](Definition* definition) {
+  GlobalContext::Change become_stale = [&remind](Definition* definition) {
     Replication& replication = definition->replication.emplace(remind.route.to);
     MergeShared(remind.shared, &replication);
     SetPhase(replication.self, ReplicaPhase::kStale, &replication);
-    replication.is_protected = context_->api.is_protected && context_->api.is_protected(*definition);
     return Status();
   };
   co_return (co_await context_->ChangeDefinition(*table, std::move(become_stale), deadline)).map([](const Definition&) {

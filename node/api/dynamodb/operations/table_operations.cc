@@ -32,11 +32,10 @@ const char* WhyInUse(const table::Definition& definition) {
 // As on AWS, a new replica has neither the tags nor the protections of its source.
 table::NewReplica NewReplicaOf(const table::Definition& source, std::string site) {
   json::value settings = SettingsOf(source);
-  const bool is_protected = IsProtected(settings);
   const bool is_encrypted = static_cast<bool>(Parameter(settings)["SSESpecification"]["KMSMasterKeyId"]);
   for (const char* name : {"Tags", "DeletionProtectionEnabled", "Restore"}) settings.get_object().erase(name);
   DisableRecovery(&settings);
-  return {std::move(site), json::serialize(settings), is_protected, is_encrypted};
+  return {std::move(site), json::serialize(settings), is_encrypted};
 }
 
 Async<Result<table::Definition>> ChangeReplicas(Request* request) {
@@ -104,7 +103,6 @@ Async<Result<table::Definition>> ChangeDefinition(Request* request, DefinitionCh
       const Parameter own = Parameter(settings)["Indexes"][index.name];
       index.settings = next.replication && index.id == 0 ? json::serialize(own ? *own : json::object()) : "";
     }
-    if (next.replication) next.replication->is_protected = IsProtected(settings);
     Async<Result<table::Definition>> replace =
         next.replication ? request->env->replicas->Replace(*table, std::move(next), request->deadline)
                          : request->tables->Replace(*table, std::move(next), request->deadline);
