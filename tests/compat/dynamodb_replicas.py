@@ -175,7 +175,9 @@ class Replicas(unittest.TestCase):
         self.call(self.eu, "UpdateTable", DeletionProtectionEnabled=False)
         self.call(self.eu, "DeleteTable")
         eventually(lambda: not replicas_of(self.us, self.table))
-        self.assertIn("has reached another site", through_us.send("DeleteTable", {"TableName": self.table})["message"])
+        for operation in ("DeleteTable", "DescribeContinuousBackups"):
+            self.assertIn("has reached another site", through_us.send(operation, {"TableName": self.table})["message"])
+        self.assertEqual(self.described(through_us)["TableStatus"], "ACTIVE")
 
     def test_the_next_plan_of_opentofu_is_empty(self) -> None:
         with tempfile.TemporaryDirectory() as home:

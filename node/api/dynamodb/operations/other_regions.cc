@@ -76,7 +76,9 @@ Async<std::optional<Answer>> AskOtherRegion(Request* request) {
   if (!table || !(*table)->definition.highest_rank) co_return std::nullopt;
   const std::optional<table::Replication>& replication = (*table)->definition.replication;
   const bool has_replica = replication && replication->shared.At(site) != nullptr;
-  if (!has_replica && request->only_reads) co_return std::nullopt;
+  // Libraries describe their tables when an application starts, which must not depend on another site.
+  const bool describes = request->operation == "DescribeTable";
+  if (!has_replica && describes) co_return std::nullopt;
   const std::string& name = (*table)->definition.name;
   if (!has_replica || request->operation == "DeleteTable") {
     co_return Invalid(
@@ -88,14 +90,14 @@ Async<std::optional<Answer>> AskOtherRegion(Request* request) {
     co_return Fail(std::move(may.error()));
   table::SiteRequest forwarded{site, name, std::string(request->operation), json::serialize(*request->body)};
   const TimePoint now = request->env->clock->Now();
-  const Result<Bytes> answer = co_await replicas->RunAtSite(
-      *table, std::move(forwarded), now + (request->deadline - now) / (request->only_reads ? 2 : 1));
+  const Result<Bytes> answer =
+      co_await replicas->RunAtSite(*table, std::move(forwarded), now + (request->deadline - now) / (describes ? 2 : 1));
   if (answer) {
     Answer there = DecodeAnswerOfSite(site, *answer);
-    if (there && request->operation == "DescribeTable") there = WithOwnStream(*request, (*table)->definition, *there);
+    if (there && describes) there = WithOwnStream(*request, (*table)->definition, *there);
     co_return there;
   }
-  if (request->only_reads) co_return std::nullopt;
+  if (describes) co_return std::nullopt;
   co_return Fail(Errc::kUnavailable,
                  fmt::format("The request names the region {}, but {}", site, answer.error().message));
 }
