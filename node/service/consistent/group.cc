@@ -53,7 +53,9 @@ Async<Answer> Group::Vote(peer::GroupRequest request) {
 
 NodeId Group::OtherLeader(peer::GroupCall::Route route) {
   NodeId other = leader.leads() ? shard_->self : context.ActiveLeader();
-  if (!other && route == peer::GroupCall::FIND_LEADER) other = context.ExpectedLeader();
+  // The owner that passes a call on to the last leader may not yet know that this leader has resigned.
+  const bool may_have_resigned = route == peer::GroupCall::PASSED_ON && context.highest_term().node == shard_->self;
+  if (!other && (route == peer::GroupCall::FIND_LEADER || may_have_resigned)) other = context.ExpectedLeader();
   return other == shard_->self ? NodeId{} : other;
 }
 

@@ -18,7 +18,8 @@ namespace {
 constexpr uint64_t kSecondUs = 1'000'000, kSecondMs = 1'000;
 constexpr uint64_t kStepMin = 16;             // Seconds, as in the notes.
 constexpr uint64_t kStepOfItemsMax = 65'536;  // Below a day.
-constexpr uint64_t kLateWriteMax = uint64_t{30} * 86'400;
+// In seconds. A clock that shows a time before 2026 is wrong, and does not tell how long a key has to live.
+constexpr uint64_t kRightTimeMin = 1'767'225'600;
 
 constexpr size_t kPageNotes = 256, kPageOfNotesBytes = 1u << 20;
 
@@ -78,10 +79,7 @@ std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& ke
     if (!stored->has_siblings) expiry = stored->state.expires_at() / kSecondMs;
   }
   if (expiry == 0) return std::nullopt;
-  // An item can be written after its time. Its note must differ from those that are due, which may be being deleted.
-  // A much later time may be that of a wrong clock, and would never come.
-  if (is_item && now / kSecondUs < expiry + kLateWriteMax) expiry = std::max(expiry, now / kSecondUs);
-  const uint64_t left = expiry - std::min(expiry, now / kSecondUs);
+  const uint64_t left = now / kSecondUs < kRightTimeMin ? 0 : expiry - std::min(expiry, now / kSecondUs);
   const uint64_t step = std::clamp(std::bit_floor(left / 8), kStepMin, is_item ? kStepOfItemsMax : UINT64_MAX);
   NotesPlace place = NotesOfIndex(index_prefix);
   ByteWriter(&place.prefix).U64((expiry / step + 1) * step);
@@ -91,6 +89,9 @@ std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& ke
 WallMicros TimeOfExpiryNote(std::string_view note) { return ByteReader(note).U64() * kSecondUs; }
 
 std::string_view KeyOfExpiryNote(std::string_view note) { return note.substr(std::min(note.size(), sizeof(uint64_t))); }
+
+// Writes make notes only at multiples of kStepMin.
+bool IsClaimed(std::string_view note) { return ByteReader(note).U64() % kStepMin != 0; }
 
 NotesScan::NotesScan(Storage* storage, NotesPlace place, std::optional<WallMicros> due_at, WallMicros due_before)
     : storage_(storage), place_(std::move(place)), end_mark_(MarkAt(due_at ? *due_at / kSecondUs : kMarkSecondMax)) {
@@ -141,6 +142,12 @@ Async<Result<bool>> NotesScan::IsReadableFrom(uint64_t mark) {
 
 WriteOp NotesScan::Deletion(std::string_view note) const {
   return {WriteOp::Kind::kDelete, place_.family, Bytes(place_.prefix).append(note), {}};
+}
+
+WriteOp NotesScan::Claim(std::string_view note) const {
+  Bytes claimed = place_.prefix;
+  ByteWriter(&claimed).U64(ByteReader(note).U64() + 1);
+  return {WriteOp::Kind::kPut, place_.family, claimed.append(KeyOfExpiryNote(note)), {}, /*uses_reserve=*/true};
 }
 
 std::optional<DueWork> WorkDueFor(const PlacedKey& key, std::string_view object, WallMicros now) {

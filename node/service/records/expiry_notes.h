@@ -30,6 +30,8 @@ std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& ke
 WallMicros TimeOfExpiryNote(std::string_view note);
 // The storage key of the object that it is for.
 std::string_view KeyOfExpiryNote(std::string_view note);
+// Whether NotesScan::Claim has made the note.
+bool IsClaimed(std::string_view note);
 
 // Reads notes page by page, and passes over those that are damaged.
 class NotesScan {
@@ -42,6 +44,8 @@ class NotesScan {
   Async<Result<std::vector<Bytes>>> Next();
   // The operation that deletes one of them.
   WriteOp Deletion(std::string_view note) const;
+  // The operation that stores one of them a second later, where no write of its object stores a note.
+  WriteOp Claim(std::string_view note) const;
 
  private:
   Async<Status> SkipDamage();

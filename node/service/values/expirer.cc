@@ -86,7 +86,10 @@ Async<> Expirer::RemoveDue(NotesScan scan) {
     for (const Bytes& note : *page) {
       const auto key = PlaceStorageKey(Bytes(KeyOfExpiryNote(note)), shard_->topology());
       if (!IsHere(key)) continue;
-      if (key) {
+      // An item that is written after its time may get this note again, between the look at the item and the deletion.
+      const bool claims = key && IsOrdered((*key)->key) && !IsClaimed(note);
+      if (claims) served.push_back(scan.Claim(note));
+      if (key && !claims) {
         keys.push_back({*key, TimeOfExpiryNote(note), scan.Deletion(note)});
       } else {
         served.push_back(scan.Deletion(note));

@@ -151,6 +151,21 @@ TEST(ConsistentRules, NewOwnerContinuesTheVersions) {
   });
 }
 
+TEST(ConsistentRules, ResignedLeaderOpensNoTermForACallThatIsPassedOn) {
+  HoldsOnlyWithout("resigned-leader-returns", [](OneGroup& group) {
+    Must(group.Put(group.walk[0], Seat(0), "taken"));
+    consistent::Leader& leader = ShardOf(group, group.walk[0]).groups().Of(group.ContextAt(0).id).leader;
+    group.world().At(group.node(group.walk[0]).process(), group.now(), [&leader] { leader.Resign(); });
+    EXPECT_TRUE(group.RunUntil([&leader] { return !leader.leads(); }));
+    peer::GroupRequest request;
+    request.mutable_call()->set_mode(peer::GroupCall::READ);
+    request.mutable_call()->set_route(peer::GroupCall::PASSED_ON);
+    request.mutable_call()->set_sender(group.IdOf(group.walk[1]).value);
+    request.mutable_call()->set_timeout_us(5'000'000);
+    return !group.Agrees(request) && !leader.leads();
+  });
+}
+
 TEST(ConsistentRules, OpeningBringsNoReapedKeyBack) {
   const auto holds = [](OneGroup& group) {
     group.PutDeleteAndReap();

@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/service/records/expiry_notes.h"
 #include "tests/sim/scenarios/backup/backup_jobs.h"
 #include "tests/sim/scenarios/tables/orders_cluster.h"
 
@@ -27,15 +26,17 @@ TEST(Tables, RenewedItemDoesNotExpire) {
   });
 }
 
-TEST(Tables, ItemExpiresAlthoughItWasWrittenWhileTheClocksWereYearsAhead) {
-  OrdersCluster cluster;
-  const uint64_t now = cluster.client_clock().WallNow() / 1'000'000;
-  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(24h * 365 * 30);
-  cluster.RunFor(30s);
-  cluster.Write(cluster.Order(1, "tag", 1, now + 90));
-  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(0s);
-  cluster.RunFor(3min);
-  EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
+TEST(Tables, ItemExpiresAlthoughItWasWrittenWhileTheClocksWereWrong) {
+  for (const Duration skew : {24h * 365 * 30, 24h, -24h * 365}) {
+    OrdersCluster cluster;
+    const uint64_t now = cluster.client_clock().WallNow() / 1'000'000;
+    for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(skew);
+    cluster.RunFor(30s);
+    cluster.Write(cluster.Order(1, "tag", 1, now + 90));
+    for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).SetSkew(0s);
+    cluster.RunFor(3min);
+    EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty()) << skew.count();
+  }
 }
 
 TEST(Tables, ItemWhoseTimeIsMoreThanFiveYearsPastStays) {
@@ -63,18 +64,25 @@ TEST(Tables, ItemStillExpiresAfterAllClocksWereDecadesAhead) {
   EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
 }
 
-// The expirer may be about to delete any note that is due.
-TEST(Tables, ItemThatIsWrittenAfterItsTimeGetsANoteThatIsNotYetDue) {
-  OrdersCluster cluster;
-  const WallMicros now = cluster.client_clock().WallNow();
-  const table::Item item = cluster.Order(1, "tag", 1, now / 1'000'000 - 3600);
-  cluster.Write(item);
-  cluster.RunFor(100ms);
-  const KeyPtr key = PlaceOnRing(cluster.KeyOf(item), *cluster.NewestTopology());
-  const WriteOp note = ExpiryNote({}, *key, *cluster.StoredAt(0, key->key), now).value_or(WriteOp());
-  EXPECT_GT(TimeOfExpiryNote(note.key.substr(NotesOfIndex({}).prefix.size())), now);
-  cluster.RunFor(30s);
-  EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
+// The expirer finds the first item gone, and deletes its note only after it has deleted the second item.
+TEST(Tables, ItemExpiresThatIsWrittenAgainWhileItsNoteIsDeleted) {
+  TablesHoldOnlyWithout("note-not-claimed", [](OrdersCluster& cluster) {
+    const uint64_t past = cluster.client_clock().WallNow() / 1'000'000 - 3600;
+    const table::Item first = cluster.Order(1, "tag", 1, past), second = cluster.Order(2, "tag", 1, past);
+    cluster.at = cluster.WalkOf(cluster.KeyOf(first))[0];
+    cluster.network().config().delay_min = cluster.network().config().delay_max = 20ms;
+    for (Duration pause = 4500ms; pause < 5500ms; pause += 20ms) {
+      cluster.Write(first);
+      EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.Stores(cluster.KeyOf(first)); }));
+      const TimePoint gone = cluster.now();
+      cluster.Write(second);
+      cluster.RunFor(gone + pause - cluster.now());
+      cluster.Write(first);
+      cluster.RunFor(20s);
+      if (!cluster.Scan().empty()) return false;
+    }
+    return true;
+  });
 }
 
 TEST(Tables, NameIsNotFreeWhileAPartitionTakesWrites) {
