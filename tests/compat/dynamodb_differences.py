@@ -50,6 +50,8 @@ OF_ERRORS = [
      "", r"Non-expression parameters: \{KeyConditions\} Expression parameters: \{(?!.*KeyConditionExpression)"),
     ("another legacy parameter beside an expression: Dynoxide also lists KeyConditions",
      INVALID + "Non-expression parameters: (?!.*KeyCondition)", r"Non-expression parameters: \{.*, KeyConditions\}"),
+    ("legacy parameters beside an expression, and no key condition: another fault first", INVALID + "Either the KeyConditions or", "non-expression"),
+    ("legacy parameters beside an expression, and an invalid value: another fault first", INVALID + "non-expression", "contains invalid value"),
     ("an unknown ComparisonOperator: the store names it", INVALID + "[cC]omparison ?[oO]perator", "Invalid comparison operator"),
     ("Dynoxide passes on the message of its JSON library",
      f"{INVALID}|{MALFORMED}", "missing field|unknown variant|invalid type|at line 1|invalid base64"),

@@ -167,6 +167,7 @@ Status Exchange::AddPage(bool only_hash, Batch* batch) const {
 Result<ReplicaRecord> Exchange::Serve(const Acknowledge& acknowledge) {
   view_->UseReserve();
   const std::optional<Mark>& cursor = acknowledge.cursor;
+  if (acknowledge.life != surroundings_->life) return Fail(Errc::kUnavailable, "another node leads the partition");
   if (!record_) return Fail(Errc::kUnavailable, "the partition has lost its record");
   ReplicaRecord::Other* const other = record_->Find(acknowledge.receiver);
   if (other != nullptr) CheckWitness(cursor);

@@ -113,8 +113,9 @@ struct Acknowledge {
 
   ReplicaId self = 0, receiver = 0;
   std::optional<Mark> cursor;
+  uint64_t life = 0;  // Of the caller, which must be the leader: a former one would set the cursor back.
 
-  static auto Fields(auto& self) { return std::tie(self.self, self.receiver, self.cursor); }
+  static auto Fields(auto& self) { return std::tie(self.self, self.receiver, self.cursor, self.life); }
 };
 
 struct GravesPurged {

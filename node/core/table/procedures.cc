@@ -51,11 +51,11 @@ class ProcedureRun {
       case Verb::kReadTogether: return Run<ReadTogether>(2);
       case Verb::kSeal: return Run<Seal>(1);
       case Verb::kSwapRecord: return Run<SwapRecord>(1);
-      case Verb::kAdopt: return Run<Adopt>(2);
-      case Verb::kReadBatch: return Run<ReadBatch>(2);
-      case Verb::kArrive: return Run<Arrive>(2);
-      case Verb::kAcknowledge: return Run<Acknowledge>(2);
-      case Verb::kPurgeGraves: return Run<PurgeGraves>(2, /*needs_page=*/true);
+      case Verb::kAdopt: return Run<Adopt>(1);
+      case Verb::kReadBatch: return Run<ReadBatch>(1);
+      case Verb::kArrive: return Run<Arrive>(1);
+      case Verb::kAcknowledge: return Run<Acknowledge>(1);
+      case Verb::kPurgeGraves: return Run<PurgeGraves>(1, /*needs_page=*/true);
     }
     return Fail(MalformedRecord());
   }

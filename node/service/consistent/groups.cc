@@ -8,8 +8,11 @@
 
 #include "common/base/check.h"
 #include "node/env/async/task_group.h"
+#include "node/service/base/range_scan.h"
 #include "node/service/consistent/group.h"
 #include "node/service/consistent/lane_votes.h"
+#include "node/service/consistent/ranges.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo::consistent {
 namespace {
@@ -275,6 +278,12 @@ bool Groups::IsNeededReceipt(const ObjectKey& key) const {
 
 Async<bool> Groups::MayReap(KeyPtr key) {
   if (IsNeededReceipt(key->key)) co_return false;
+  // Only the tombstone of a floor tells an owner to delete the entries that have reached it late.
+  if (IsFloorOfEntries(key->key)) {
+    const Range entries{key->key.bucket, key->key.key + '\0', EndOfPrefix(key->key.key)};
+    const auto listed = co_await ListVersions(&Of({key->key.type, key->partition}).context, entries);
+    if (!listed || !listed->keys().empty()) co_return false;
+  }
   const Result<Bytes> stored = co_await shard_->store.GetCached(key);
   const Result<ObjectHeader> header = stored.and_then(DecodeObjectHeader);
   co_return header&& consistent::MayReap(Of({key->key.type, key->partition}).acceptor.slot(), header->timestamp);

@@ -106,7 +106,7 @@ Async<Result<Duration>> BatchSender::Turn() {
 // The procedure also checks the witness of a mark that this leader has not made (rule G17).
 Async<Status> BatchSender::StoreCursor(TablePtr table) {
   store_at_.reset();
-  consistent::Call call = CallOn({}, Acknowledge{outbox_->self, receiver_, answered_});
+  consistent::Call call = CallOn({}, Acknowledge{outbox_->self, receiver_, answered_, context_->tables->life()});
   call.group.partition = outbox_->partition;
   const Result<ReplicaRecord> record =
       (co_await context_->catalog->RunFenced(std::move(table), &call)).and_then(Decode<ReplicaRecord>);

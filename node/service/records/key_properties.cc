@@ -77,6 +77,12 @@ bool IsReadOnce(const ObjectKey& key) {
   return kind == table::BucketKind::kFeeds || (kind == table::BucketKind::kOutbox && key.key.size() > kPrefixBits / 8);
 }
 
+bool IsFloorOfEntries(const ObjectKey& key) {
+  const table::BucketKind kind = table::KindOf(key.bucket);
+  return IsOrdered(key) && (kind == table::BucketKind::kStream || kind == table::BucketKind::kOutbox) &&
+         key.key.size() == kPrefixBits / 8;
+}
+
 bool MayHideValue(const ShardContext& shard, const ObjectKey& key) {
   return redis::IsRedisKey(key) || ShowsOnlyLatest(shard, key);
 }

@@ -32,6 +32,8 @@ bool IsBackedUp(const ObjectKey& key);
 bool IsReadWithNeighbours(const ObjectKey& key);
 // For a key in an ordered bucket. At most one owner reads the value before it is deleted, so no copy of it pays.
 bool IsReadOnce(const ObjectKey& key);
+// Whether the object has the floor of an outbox or of a stream's shard. The keys of the entries begin with its key.
+bool IsFloorOfEntries(const ObjectKey& key);
 
 // ---- Listings and reaping go by what a read shows, not by what is stored: a key may have expired, and without
 // allow_mult a tombstone hides the earlier values beside it.

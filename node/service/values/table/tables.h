@@ -68,6 +68,8 @@ class Tables final : public TableHandler {
   // For global tables. `listener` is called while a procedure runs, before its step is decided.
   using ReplicaListener = std::function<void(PartitionId, const Surroundings::ReplicaNews&)>;
   void WatchReplicas(ReplicaListener listener) { on_replica_news_ = std::move(listener); }
+  // As in Surroundings, once this shard has run a procedure.
+  uint64_t life() const { return life_; }
   // Draws the ids that are 0.
   void DrawIds(Schema* schema);
 

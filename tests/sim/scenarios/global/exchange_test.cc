@@ -39,6 +39,15 @@ TEST(Exchange, UpdateOfAFastSitesItemWins) {
   });
 }
 
+TEST(Exchange, FormerLeaderDoesNotSetACursorBack) {
+  ExchangeHoldsOnlyWithout("cursor-of-former-leader", [](ThreeSites& s) {
+    const Acknowledge late{s.eu.id(), s.us.id(), s.eu.CursorOf(s.us), s.eu.life++};
+    s.eu.Put("k", "new");
+    s.Exchange();
+    return !s.eu.Run(late) && s.eu.CursorOf(s.us).value_or(Mark()).through == s.eu.record().end;
+  });
+}
+
 TEST(Exchange, WriteAfterAPurgeWinsAgainstTheGraveElsewhere) {
   ExchangeHoldsOnlyWithout("stamp-below-purged", [](ThreeSites& s) {
     s.eu.now += 100 * kSecond;

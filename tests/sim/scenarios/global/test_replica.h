@@ -86,7 +86,7 @@ class TestReplica {
     if (!batch) return;
     const Arrived arrived = Must(receiver->Receive(id(), *batch));
     hashes_pages = arrived.outcome != Arrived::Outcome::kOtherPage;
-    Must(Run(Acknowledge{id(), receiver->id(), arrived.mark}));
+    Must(Run(Acknowledge{id(), receiver->id(), arrived.mark, life}));
   }
   // Enough for a walk.
   void SendAll(TestReplica* receiver) {

@@ -1,4 +1,6 @@
 // Rules 10 and 11 of docs/dev/tables.md, and the trimming of streams.
+#include "node/service/consistent/decided_objects.h"
+#include "node/service/consistent/group.h"
 #include "tests/sim/scenarios/tables/orders_cluster.h"
 
 namespace dynamo::sim {
@@ -175,6 +177,33 @@ TEST(Streams, KeepRecordsForTheRetentionAndLeaveNothingAfterTheirTable) {
   cluster.RunFor(130s);
   EXPECT_EQ(read({}).error().code, Errc::kNotFound);
   EXPECT_FALSE(cluster.Stores(KeyOfFirstShard(cluster)));
+}
+
+TEST(Streams, DeletedFloorIsNotReapedBeforeARecordThatArrivesLate) {
+  TablesHoldOnlyWithout("floor-reaped-before-entries", [](OrdersCluster& cluster) {
+    SwitchStream(cluster);
+    cluster.Write(cluster.Order(1));
+    cluster.RunFor(10s);
+    const auto shard =
+        Must(cluster.On(cluster.tables().ReadShard({"orders", "first", 0, {}}, 1, cluster.tables().NewDeadline())));
+    const KeyPtr floor = PlaceOnRing(KeyOfFirstShard(cluster), *cluster.NewestTopology());
+    const ObjectKey record{kTablesType, floor->key.bucket,
+                           table::KeyInShard(floor->key.key, shard.records.at(0).first)};
+    const auto late = std::make_shared<Bytes>();
+    consistent::AppendObject({record.bucket, record.key}, *cluster.StoredAt(0, record), late.get());
+    EXPECT_TRUE(cluster.RunUntil([&] { return cluster.StoredAt(0, record) == nullptr; }, 5min));
+    cluster.DeleteTable();
+    EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.Stores(floor->key); }, 5min));
+
+    consistent::Groups& groups = ShardOf(cluster, 0).groups();
+    consistent::Group& group = groups.Of({kTablesType, floor->partition});
+    for (int step = 0; step < 3; ++step) Must(cluster.On(group.sender.Run({}, cluster.tables().NewDeadline())));
+    EXPECT_TRUE(cluster.On(groups.MayReap(floor)));
+    Must(cluster.On(consistent::MergeDecided(&group.context, late, std::nullopt, {})));
+    const bool waits = !cluster.On(groups.MayReap(floor));
+    cluster.RunFor(5s);
+    return waits && cluster.On(groups.MayReap(floor));
+  });
 }
 
 }  // namespace
