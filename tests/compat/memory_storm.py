@@ -75,8 +75,8 @@ class Storm(contextlib.ExitStack):
         self._folder = self.enter_context(tempfile.TemporaryDirectory(prefix="dynamo-storm-"))
         self._cgroups: list[Cgroup] = []
         self._background = concurrent.futures.ThreadPoolExecutor(2)
-        self._backups: list[concurrent.futures.Future[str]] = []
-        self._join: concurrent.futures.Future[str] | None = None
+        self._backups: list[concurrent.futures.Future[None]] = []
+        self._join: concurrent.futures.Future[None] | None = None
         options = (*WITH_REDIS, *WITH_DYNAMODB, "--memory-budget-bytes", str(budget), "--tls-site-folder")
         self.cluster = Cluster(binaries, ADDRESSES, 16, (*options, f"{self._folder}/east"))
         self._site = Cluster(binaries, [OTHER_SITE], 16, (*options, f"{self._folder}/west"))
@@ -102,6 +102,20 @@ class Storm(contextlib.ExitStack):
     def nodes(self) -> list[Node]:
         return [*self.cluster.nodes, *self._site.nodes]
 
+    def _administer(self, *arguments: str) -> None:
+        """The crowds also fill the admin port, which then asks to try again later."""
+
+        def succeeds() -> bool:
+            try:
+                self.cluster.administer(*arguments)
+            except RuntimeError as error:
+                if "too many connections" not in str(error):
+                    raise
+                return False
+            return True
+
+        wait_until(succeeds, every=1, minutes=10)
+
     def calm(self) -> None:
         pass
 
@@ -112,12 +126,12 @@ class Storm(contextlib.ExitStack):
 
     def backup(self) -> None:
         if all(backup.done() for backup in self._backups):
-            self._backups.append(self._background.submit(self.cluster.administer, "backup", "create", f"file://{self._folder}"))
+            self._backups.append(self._background.submit(self._administer, "backup", "create", f"file://{self._folder}"))
 
     def join(self) -> None:
         if self._join is None:
             self.cluster.add_node(JOINING, before_start=self._confine)
-            self._join = self._background.submit(self.cluster.administer, "cluster", "join", f"node-{JOINING}", "--wait")
+            self._join = self._background.submit(self._administer, "cluster", "join", f"node-{JOINING}", "--wait")
 
     def events(self) -> Iterator[Callable[[], None]]:
         while True:
