@@ -140,11 +140,11 @@ def read_a_large_set_again_and_again(node: Node) -> int:
 def restart_with_long_members_that_begin_alike(node: Node) -> int:
     client, empty = Client(ADDRESS), node.resident_mib()
     for first in range(0, 20_000, 20):
-        client.call(b"SADD", b"set-%d" % (first % 200), *(b"x" * 10_000 + b"%d" % number for number in range(first, first + 20)))
+        client.call(b"SADD", b"set-%d" % (first % 400), *(b"x" * 10_000 + b"%d" % number for number in range(first, first + 20)))
     node.kill(signal.SIGTERM)
     node.start()
     wait_until(node.is_ready)
-    if (members := Client(ADDRESS).call(b"SCARD", b"set-0")) != 2000:
+    if (members := Client(ADDRESS).call(b"SCARD", b"set-0")) != 1000:
         raise SystemExit(f"SCARD: {members!r}")
     return node.resident_mib() - empty
 
