@@ -81,6 +81,7 @@ class GlobalSites : public SharedSites {
     const auto got = At(site, TablesAt(site).Get(table, Order(key), {}, /*consistent=*/true, DeadlineAt(site)));
     return !got ? got.error().message : got->item ? table::TextIn(*got->item, "tag") : "absent";
   }
+  bool Has(const std::string& site, const std::string& key) { return Load(site) && TagOf(site, key) == "tag"; }
   PartitionId PartitionOf(const std::string& key) {
     const table::TablePtr table = Must(Load("a"));
     const table::KeyName name = table->layout.NameOf(table->schema(), nullptr, Order(key)).value();
@@ -112,9 +113,9 @@ class GlobalSites : public SharedSites {
   size_t at = 0;
 };
 
-void GlobalHoldsOnlyWithout(std::string_view bug, const std::function<bool(GlobalSites&)>& holds) {
+void GlobalHoldsOnlyWithout(std::string_view bug, const std::function<bool(GlobalSites&)>& holds, int sites = 2) {
   for (const std::string_view planted : {kNoBug, bug}) {
-    GlobalSites group(planted);
+    GlobalSites group(planted, sites);
     EXPECT_EQ(holds(group), planted == kNoBug) << "planted: " << planted;
   }
 }
@@ -233,24 +234,24 @@ TEST(GlobalTables, TableSurvivesTwoSitesThatDeleteEachOthersReplica) {
     group["a"].node(0).scope(0).Spawn(remove(group.ReplicasAt("a").Remove(at_a, "b", group.DeadlineAt("a"))));
     group["b"].node(0).scope(0).Spawn(remove(group.ReplicasAt("b").Remove(at_b, "a", group.DeadlineAt("b"))));
     group.world.RunFor(2min);
-    return std::ranges::any_of(group.names(), [&group](const std::string& site) {
-      return group.Load(site) && group.TagOf(site, "k") == "tag";
-    });
+    return group.Has("a", "k") || group.Has("b", "k");
   });
 }
 
 TEST(GlobalTables, ReplicaStaysIfItsHeirLosesTheTable) {
-  GlobalSites group(kNoBug, 3);
-  group.Snapshot("c");
-  Must(group.AddReplica("a", "c"));
-  group.AwaitReplicas();
-  for (const char* site : {"a", "b"}) group.Cut(site, "c");
-  Must(group.Write("a", {.item = group.Order("k")}));
-  for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
-  group.Rewind("c");
-  group.network.cuts.clear();
-  group.world.RunFor(1min);
-  EXPECT_EQ(group.TagOf(group.Load("a") ? "a" : "b", "k"), "tag");
+  const auto stays = [](GlobalSites& group) {
+    group.Snapshot("c");
+    Must(group.AddReplica("a", "c"));
+    group.AwaitReplicas();
+    for (const char* site : {"a", "b"}) group.Cut(site, "c");
+    Must(group.Write("a", {.item = group.Order("k")}));
+    for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
+    group.Rewind("c");
+    group.network.cuts.clear();
+    group.world.RunFor(1min);
+    return group.Has("a", "k") || group.Has("b", "k");
+  };
+  GlobalHoldsOnlyWithout("lost-heir-has-left", stays, /*sites=*/3);
 }
 
 TEST(GlobalTables, DeletionAtEachSiteEndsTheTable) {
@@ -260,16 +261,18 @@ TEST(GlobalTables, DeletionAtEachSiteEndsTheTable) {
 }
 
 TEST(GlobalTables, OneOfTwoSoundReplicasStaysBesideAStaleOne) {
-  GlobalSites group(kNoBug, 3);
-  Must(group.AddReplica("a", "c"));
-  group.AwaitReplicas();
-  group.Snapshot("c");
-  Must(group.Write("c", {.item = group.Order("k")}));
-  group.AwaitReplicas();
-  group.Rewind("c");
-  for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
-  group.world.RunFor(1min);
-  EXPECT_EQ(group.TagOf(group.Load("a") ? "a" : "b", "k"), "tag");
+  const auto stays = [](GlobalSites& group) {
+    Must(group.AddReplica("a", "c"));
+    group.AwaitReplicas();
+    group.Snapshot("c");
+    Must(group.Write("c", {.item = group.Order("k")}));
+    group.AwaitReplicas();
+    group.Rewind("c");
+    for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
+    group.world.RunFor(1min);
+    return group.Has("a", "k") || group.Has("b", "k");
+  };
+  GlobalHoldsOnlyWithout("stale-replica-is-left-alone", stays, /*sites=*/3);
 }
 
 TEST(GlobalTables, SnapshotThatKnowsNoOtherRemainingReplicaIsStale) {
@@ -287,15 +290,20 @@ TEST(GlobalTables, SnapshotThatKnowsNoOtherRemainingReplicaIsStale) {
 }
 
 TEST(GlobalTables, TableMovesToAReplicaThatIsStillJoining) {
-  GlobalSites group(kNoBug, 3);
-  Must(group.Write("a", {.item = group.Order("k")}));
-  Must(group.AddReplica("a", "c"));
-  group.Cut("a", "c");
-  for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
-  group.world.RunFor(1min);
-  group.network.cuts.clear();
-  for (const char* site : {"a", "b"}) EXPECT_TRUE(group.AwaitGone(site));
-  EXPECT_EQ(group.TagOf("c", "k"), "tag");
+  const auto moves = [](GlobalSites& group) {
+    Must(group.Write("a", {.item = group.Order("k")}));
+    Must(group.AddReplica("a", "c"));
+    for (const char* site : {"a", "b"}) group.Cut(site, "c");
+    for (const char* site : {"a", "b"}) Must(group.DeleteAt(site));
+    group.world.RunFor(1min);
+    group.network.cuts.clear();
+    group.Cut("a", "c");
+    group.world.RunFor(1min);
+    group.network.cuts.clear();
+    for (const char* site : {"a", "b"}) EXPECT_TRUE(group.AwaitGone(site));
+    return group.Has("c", "k");
+  };
+  GlobalHoldsOnlyWithout("joining-replica-not-awaited", moves, /*sites=*/3);
 }
 
 TEST(GlobalTables, DrainWaitsForACommittedTransaction) {
