@@ -7,6 +7,7 @@ import pathlib
 import tempfile
 
 import clusters
+import monitoring
 from kubernetes import HERE, Failed, Kubernetes, run, wait_for
 from tables import CONFIG, run_program
 
@@ -69,8 +70,10 @@ def seed(kube: Kubernetes) -> str:
     create(kube, "us", like="eu")
     expect(kube, "us", "early", "eu")
     await_replicating(kube, "eu", "Replicating")
-    if 'dynamo_site_lag_seconds{site="us"}' not in clusters.metrics_of(kube, "eu-a-0", 8091):
-        raise Failed("the metric of the lag is missing")
+    exported = clusters.metrics_of(kube, "eu-a-0", 8091)
+    monitoring.check_metrics("nodes", exported, of_site=True)
+    if 'dynamo_site_lag_seconds{site="us"}' not in exported:
+        raise Failed("the metric of the lag does not name us")
     return f"us is Ready with all of eu's keys; lag {kube.get('dyn', 'eu')['status']['sites']['lag']}"
 
 
