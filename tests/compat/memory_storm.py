@@ -103,13 +103,13 @@ class Storm(contextlib.ExitStack):
         return [*self.cluster.nodes, *self._site.nodes]
 
     def _administer(self, *arguments: str) -> None:
-        """The crowds also fill the admin port, which then asks to try again later."""
+        """The crowds also fill the admin port. It then asks to try again later, or closes the connection at once."""
 
         def succeeds() -> bool:
             try:
                 self.cluster.administer(*arguments)
             except RuntimeError as error:
-                if "too many connections" not in str(error):
+                if not re.search("too many connections|Connection reset by peer|Broken pipe|end of stream", str(error)):
                     raise
                 return False
             return True
