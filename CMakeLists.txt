@@ -9,7 +9,7 @@ if(CMAKE_CXX_COMPILER)
       "or everything at once: ./packages install build test")
   endif()
 endif()
-project(dynamo VERSION 0.3.0 LANGUAGES CXX)
+project(dynamo VERSION 0.4.0 LANGUAGES CXX)
 
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
 include(Compiler)

@@ -1,7 +1,7 @@
 # The image of all programs: dynamo-node (the entry point), dynamo-operator and dynamoctl.
 #
-#   docker build --tag dynamo:0.3.0 .
-#   docker build --tag dynamo:0.3.0 --build-arg PRESET=release .     without packaging/optimize, in a third of the time
+#   docker build --tag dynamo:0.4.0 .
+#   docker build --tag dynamo:0.4.0 --build-arg PRESET=release .     without packaging/optimize, in a third of the time
 #
 # It runs as user 65532, needs no capability and no writable root file system: only the
 # data folder, /var/lib/dynamo, is written to. The storage and transport contract tests
@@ -26,7 +26,7 @@ FROM scratch
 # The libraries have licences of their own, whose texts are in /usr/share/doc.
 LABEL org.opencontainers.image.title="dynamo" \
       org.opencontainers.image.description="Amazon's Dynamo as a Kubernetes-native service: node, operator and command line" \
-      org.opencontainers.image.version="0.3.0" \
+      org.opencontainers.image.version="0.4.0" \
       org.opencontainers.image.licenses="Apache-2.0 AND LicenseRef-Debian-packages"
 COPY --from=build /image /
 USER 65532:65532

@@ -8,7 +8,7 @@ spec:
     spec:
       containers:
         - name: operator
-          image: dynamo:0.3.0
+          image: dynamo:0.4.0
           args: [--port=8080, --image=dynamo]
           env:
             - name: DYNAMO_OPERATOR_NAMESPACE

@@ -4,7 +4,7 @@ kind: DynamoCluster
 metadata: {name: large}
 spec:
   replicas: 30
-  version: 0.3.0
+  version: 0.4.0
   ring: {partitions: 1024}
   racks:  # Your zones: kubectl get nodes --label-columns topology.kubernetes.io/zone
     - {name: a, zone: z1}

@@ -4,4 +4,4 @@ kind: DynamoCluster
 metadata: {name: demo}
 spec:
   replicas: 3
-  version: 0.3.0
+  version: 0.4.0

@@ -4,7 +4,7 @@ kind: DynamoCluster
 metadata: {name: zones}
 spec:
   replicas: 3
-  version: 0.3.0
+  version: 0.4.0
   racks:  # Your zones: kubectl get nodes --label-columns topology.kubernetes.io/zone
     - {name: a, zone: z1}
     - {name: b, zone: z2}

@@ -25,7 +25,7 @@ LOOK = re.compile(r"`((?:kubectl (?:get|describe(?! certificate)|explain|logs(?!
 POD = "demo-default-0"
 PLACEHOLDERS = {"NAME": "demo", "POD": POD, "...": "status", "registry.example": registry.HOST}
 # Images that no step pulls: all nodes have them under the names that the pages use.
-IMAGES = {"localhost/dynamo:test": "registry.example/dynamo:0.3.0", "localhost/app:1": "docker.io/library/python:3-slim"}
+IMAGES = {"localhost/dynamo:test": "registry.example/dynamo:0.4.0", "localhost/app:1": "docker.io/library/python:3-slim"}
 
 
 class Reader:

@@ -57,7 +57,7 @@ spec:
                 - {rule: "!self.auth.enabled || self.tls.clients != 'Disabled'", message: "auth.enabled needs tls.clients Optional or Required: otherwise passwords are sent in plaintext"}
               properties:
                 replicas: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 3, description: "Number of nodes, across all racks. `kubectl scale` and autoscalers change it. Nodes join and leave together, in one change of the ring."}
-                version: {type: string, minLength: 1, maxLength: 255, default: "0.3.0", description: Version of the nodes. It is the tag of the operator's default image.}
+                version: {type: string, minLength: 1, maxLength: 255, default: "0.4.0", description: Version of the nodes. It is the tag of the operator's default image.}
                 image: {type: string, maxLength: 500, description: "Container image of the nodes, with its tag. Overrides version."}
                 paused: {type: boolean, default: false, description: "If true, the operator changes no pods, volumes or members. It still renews certificates and keeps the disruption budget. Restores and changes of bucket types wait; backups and users go on."}
                 hibernated: {type: boolean, default: false, description: "If true, all pods are stopped and their volumes kept. A running change of the ring is completed first. false starts the same nodes again."}

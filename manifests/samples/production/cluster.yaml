@@ -3,7 +3,7 @@ apiVersion: dynamo.internal/v1alpha1
 kind: DynamoCluster
 metadata: {name: store}
 spec:
-  version: 0.3.0
+  version: 0.4.0
   replicas: 3
   ring: {partitions: 256}  # Ten for each node that the cluster may ever have. It cannot be changed.
   racks:  # CHANGE to your zones: kubectl get nodes --label-columns topology.kubernetes.io/zone
