@@ -27,9 +27,7 @@ size_t VclockCacheEntries(size_t of_setting, uint64_t bytes) {
 ServiceConfig FitService(ServiceConfig service, uint64_t budget, uint64_t given, uint32_t shards) {
   service.vclock_cache_entries = VclockCacheEntries(service.vclock_cache_entries, budget / 32 / shards);
   service.object_cache_bytes = given / 16 / shards;
-  constexpr uint64_t kBytesOfAHintedKey = 64, kBytesOfATree = 40 * kKibibyte;
-  // Trees are never given back, and an idle node must keep the memory to read its largest set.
-  service.merkle_trees_max = (budget / 4 - 8 * kMebibyte) / shards / kBytesOfATree;
+  constexpr uint64_t kBytesOfAHintedKey = 64;
   service.hinted_keys_max = budget / 16 / shards / kBytesOfAHintedKey;
   service.site_queue_bytes_max = std::min(service.site_queue_bytes_max, budget / 32);
   service.object_bytes_of_setting = service.object_bytes_max;

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "node/core/antientropy/hash_tree.h"
 #include "node/core/antientropy/leaf_range.h"
-#include "node/core/antientropy/tree_diff.h"
 #include "node/protocol/peer.pb.h"
 
 namespace dynamo {

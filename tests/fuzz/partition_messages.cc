@@ -1,8 +1,7 @@
-// Messages about Merkle trees, copies, moving partitions and unowned objects: accepted input must be limited, sorted
+// Messages about copies, moving partitions and unowned objects: accepted input must be limited, sorted
 // and within its range.
 #include "node/protocol/copy_messages.h"
 #include "node/protocol/transfer_messages.h"
-#include "node/protocol/tree_messages.h"
 #include "tests/fuzz/codec.h"
 
 namespace {
@@ -33,15 +32,6 @@ void TakeChunk(std::string_view body) {
   DYNAMO_CHECK(*taken == chunk && taken->objects.size() <= kChunkObjectsMax);
 }
 
-void TakePage(std::string_view body) {
-  const auto page = PageOf(Parse<peer::LeafKeys>(body), RangeOf(0));
-  if (!page) return;
-  DYNAMO_CHECK(page->entries.size() <= kLeafKeysMax);
-  for (size_t i = 1; i < page->entries.size(); ++i) {
-    DYNAMO_CHECK(page->entries[i - 1].storage_key < page->entries[i].storage_key);
-  }
-}
-
 void TakeProof(std::string_view body) {
   const auto entries = EntriesToProve(Parse<peer::UnownedProof>(body), kPartitions);
   if (entries) DYNAMO_CHECK(!entries->empty() && entries->size() <= kProofKeysMax);
@@ -50,15 +40,9 @@ void TakeProof(std::string_view body) {
 }
 
 void TakeQuestions(std::string_view body) {
-  const auto nodes = NodesAskedFor(Parse<peer::TreeGet>(body));
-  if (nodes) DYNAMO_CHECK(!nodes->empty() && nodes->size() <= kTreeLeaves);
-  const auto leaf = RangeAskedFor(Parse<peer::LeafGet>(body), kPartitions);
-  const auto transfer = RangeAskedFor(Parse<peer::TransferGet>(body), kPartitions);
-  for (const auto* range : {&leaf, &transfer}) {
-    if (*range) DYNAMO_CHECK((*range)->end.empty() || (*range)->begin <= (*range)->end);
-  }
+  const auto range = RangeAskedFor(Parse<peer::TransferGet>(body), kPartitions);
+  if (range) DYNAMO_CHECK(range->end.empty() || range->begin <= range->end);
   DYNAMO_CHECK(BytesAskedFor(Parse<peer::TransferGet>(body)) <= kChunkBytesMax);
-  static_cast<void>(HashesOf(Parse<peer::TreeNodes>(body), 3));
   ByteReader questions(body), copies(body);
   DYNAMO_CHECK(ReadCopyQuestion(questions).bytes_max <= kCopyBytesMax || !questions.ok());
   Bytes again;
@@ -74,7 +58,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view body = AsBytes(data + 1, size - 1);
   switch (data[0] % 4) {
     case 0: TakeQuestions(body); break;
-    case 1: TakePage(body); break;
     case 2: TakeChunk(body); break;
     default: TakeProof(body); break;
   }

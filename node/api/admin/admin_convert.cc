@@ -189,7 +189,7 @@ admin::Roots ToAdmin(NodeId self, PartitionId partition, const std::vector<TreeR
   admin::Roots out;
   out.node_id = ToString(self);
   out.partition = partition;
-  for (const TreeRoot& root : roots) out.trees.push_back({root.n_val, ToHex(root.root), root.leaves_marked});
+  for (const TreeRoot& root : roots) out.trees.push_back({root.n_val, ToHex(root.root)});
   return out;
 }
 

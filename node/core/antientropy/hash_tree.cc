@@ -1,10 +1,21 @@
 #include "node/core/antientropy/hash_tree.h"
 
 #include <algorithm>
-
-#include "common/base/bytes.h"
+#include <span>
+#include <utility>
 
 namespace dynamo {
+namespace {
+
+Hash128 ParentOf(std::span<const Hash128> children) {
+  if (std::ranges::all_of(children, [](const Hash128& child) { return child == Hash128{}; })) return {};
+  Bytes all;
+  ByteWriter out(&all);
+  for (const Hash128& child : children) out.Hash(child);
+  return HashOf(all);
+}
+
+}  // namespace
 
 void LeafHash::Add(std::string_view storage_key, const Hash128& digest) {
   Bytes entry;
@@ -17,63 +28,17 @@ void LeafHash::Add(std::string_view storage_key, const Hash128& digest) {
   value_.low ^= hash.low;
 }
 
-static_assert(kTreeLevels == 3, "above_ has two levels");
-
-HashTree::HashTree() : leaves_(kTreeLeaves), above_(1 + kTreeFanOut), marks_(kTreeLeaves), hashed_(kTreeLeaves) {
-  MarkAll();
-}
-
-void HashTree::MarkAll() {
-  ++mark_count_;
-  std::fill(marks_.begin(), marks_.end(), mark_count_);
-}
-
-uint32_t HashTree::marked() const {
-  return static_cast<uint32_t>(std::count_if(marks_.begin(), marks_.end(), [](MarkCount mark) { return mark != 0; }));
-}
-
-std::optional<std::pair<LeafIndex, LeafIndex>> HashTree::NextMarked(LeafIndex from, MarkCount since) const {
-  const auto wanted = [this, since](LeafIndex leaf) { return IsMarked(leaf) && hashed_[leaf] < since; };
-  LeafIndex first = from;
-  while (first < kTreeLeaves && !wanted(first)) ++first;
-  if (first >= kTreeLeaves) return std::nullopt;
-  LeafIndex last = first;
-  while (last + 1 < kTreeLeaves && wanted(last + 1)) ++last;
-  return std::pair(first, last);
-}
-
-void HashTree::SetLeaf(LeafIndex leaf, const Hash128& hash, MarkCount scan_began) {
-  if (leaves_[leaf] != hash) {
-    leaves_[leaf] = hash;
-    above_[0].reset();
-    above_[1 + leaf / kTreeFanOut].reset();
+Hash128 HashTree::Root() const {
+  std::vector<Hash128> level;
+  level.reserve(kTreeLeaves);
+  for (const LeafHash& leaf : leaves_) level.push_back(leaf.value());
+  while (level.size() > 1) {
+    std::vector<Hash128> parents;
+    for (size_t first = 0; first < level.size(); first += kTreeFanOut)
+      parents.push_back(ParentOf(std::span(level).subspan(first, kTreeFanOut)));
+    level = std::move(parents);
   }
-  if (marks_[leaf] <= scan_began) marks_[leaf] = 0;
-  hashed_[leaf] = scan_began;
-}
-
-Hash128 HashTree::NodeAt(uint32_t level, uint32_t index) const {
-  if (level + 1 == kTreeLevels) return leaves_[index];
-  std::optional<Hash128>& known = above_[level + index];
-  if (known) return *known;
-  Bytes children;
-  children.reserve(kTreeFanOut * sizeof(Hash128));
-  ByteWriter out(&children);
-  bool any = false;
-  for (uint32_t child = index * kTreeFanOut; child < (index + 1) * kTreeFanOut; ++child) {
-    const Hash128 hash = NodeAt(level + 1, child);
-    any = any || hash != Hash128{};
-    out.Hash(hash);
-  }
-  known = any ? HashOf(children) : Hash128{};
-  return *known;
-}
-
-std::vector<Hash128> HashTree::NodesAt(uint32_t level, const std::vector<uint32_t>& indices) const {
-  std::vector<Hash128> hashes;
-  hashes.reserve(indices.size());
-  for (const uint32_t index : indices) hashes.push_back(NodeAt(level, index));
-  return hashes;
+  return level.front();
 }
 
 }  // namespace dynamo

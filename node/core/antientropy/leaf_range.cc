@@ -18,12 +18,6 @@ Bytes FirstKeyOfLeaf(uint64_t leaf_of_ring, uint32_t partitions) {
 
 }  // namespace
 
-uint32_t NodesOfLevel(uint32_t level) {
-  uint32_t nodes = 1;
-  for (uint32_t above = 0; above < level; ++above) nodes *= kTreeFanOut;
-  return nodes;
-}
-
 LeafIndex LeafOf(const Hash128& position, uint32_t partitions) {
   const int bits = std::countr_zero(partitions) + kLeafBits;
   return static_cast<LeafIndex>(position.high >> (64 - bits)) & (kTreeLeaves - 1);

@@ -13,15 +13,11 @@
 
 namespace dynamo {
 
-// Level 0 is the root, kTreeLevels - 1 the leaves. The shape is part of the protocol: all owners must use the same.
+// The shape is part of the protocol: all owners must use the same.
 inline constexpr uint32_t kTreeFanOut = 32;
-inline constexpr uint32_t kTreeLevels = 3;
 inline constexpr uint32_t kTreeLeaves = kTreeFanOut * kTreeFanOut;
 
 using LeafIndex = uint32_t;
-
-// The number of nodes of a level. `level` must be below kTreeLevels.
-uint32_t NodesOfLevel(uint32_t level);
 
 // The leaf that contains a position, in the tree of the position's partition.
 LeafIndex LeafOf(const Hash128& position, uint32_t partitions);

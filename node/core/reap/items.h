@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
-#include "node/core/antientropy/tree_diff.h"
+#include "node/core/antientropy/hash_tree.h"
 #include "node/core/version/version_vector.h"
 
 namespace dynamo {

@@ -95,7 +95,6 @@ struct RepairProgress {
 struct TreeRoot {
   uint32_t n_val = 0;
   Hash128 root;
-  uint32_t leaves_marked = 0;  // Leaves written to while the tree was updated.
 };
 
 // What a member reports about itself.

@@ -6,14 +6,13 @@
 
 #include "node/core/topology/ns_in_use.h"
 #include "node/service/antientropy/pull.h"
+#include "node/service/antientropy/roots.h"
 
 namespace dynamo {
 namespace {
 
 // Between the attempts to fetch lost objects. Each wait is twice as long as the one before.
 constexpr Duration kFirstRefetchWait{500'000}, kLastRefetchWait{16'000'000};
-// An owner of release 0.2.0 reads all leaves with a write for each comparison.
-constexpr Duration kTreesComparedEvery = std::chrono::minutes(5);
 
 }  // namespace
 
@@ -31,7 +30,6 @@ AntiEntropy::AntiEntropy(LocalShard* shard)
 
 void AntiEntropy::Start() {
   if (!shard_->lost_objects.partitions().empty()) refetching_.Wake(kFirstRefetchWait);
-  compare_trees_at_ = shard_->Now() + shard_->config->anti_entropy_interval;
   if (IsScheduled()) pulling_.Wake();
 }
 
@@ -50,19 +48,18 @@ std::vector<NodeId> AntiEntropy::OtherOwnersOf(ReplicaRange range) {
   return owners;
 }
 
-std::map<PartitionId, std::vector<ReplicaRange>> AntiEntropy::OwnedRanges() {
+std::map<PartitionId, std::vector<ReplicaRange>> AntiEntropy::OwnedByPartition() {
   std::map<PartitionId, std::vector<ReplicaRange>> owned;
-  for (const ReplicaRange range : comparisons_.trees().Owned()) owned[range.partition].push_back(range);
+  for (const ReplicaRange range : OwnedRanges(*shard_)) owned[range.partition].push_back(range);
   return owned;
 }
 
 std::vector<AntiEntropy::Step> AntiEntropy::StepsOfCursors() {
   std::vector<Step> steps;
   std::set<std::pair<PartitionId, NodeId>> taken;
-  for (const ReplicaRange range : comparisons_.trees().Owned()) {
+  for (const ReplicaRange range : OwnedRanges(*shard_)) {
     for (const NodeId peer : OtherOwnersOf(range)) {
-      if (shard_->IsUp(peer) && comparisons_.HasJournals(peer) && taken.emplace(range.partition, peer).second)
-        steps.push_back({range, peer});
+      if (shard_->IsUp(peer) && taken.emplace(range.partition, peer).second) steps.push_back({range, peer});
     }
   }
   return steps;
@@ -134,28 +131,14 @@ Async<Result<Duration>> AntiEntropy::WalkAllOwed() {
     if (!shard_->serving || !shard_->IsUp(step.peer) || !Owes(shard_, step.range.partition, step.peer)) continue;
     Record(step, co_await comparisons_.WalkOwed(step.range, step.peer));
   }
-  if (shard_->Now() >= compare_trees_at_) co_await CompareWithEarlierReleases();
   co_return Job::kUntilWoken;
-}
-
-Async<> AntiEntropy::CompareWithEarlierReleases() {
-  MerkleTrees& trees = comparisons_.trees();
-  for (const ReplicaRange range : trees.Owned()) {
-    for (const NodeId peer : OtherOwnersOf(range)) {
-      if (comparisons_.HasJournals(peer) || !shard_->IsUp(peer) || !trees.Owns(range)) continue;
-      // A node with unreadable leaves must compare with all other owners.
-      if (InitiatesExchange(shard_->self, peer, range.partition) || trees.HasUnreadable(range))
-        Record({range, peer}, co_await comparisons_.CompareAll(range, peer, Urgency::kScheduled));
-    }
-  }
-  compare_trees_at_ = shard_->Now() + std::max(shard_->config->anti_entropy_interval, kTreesComparedEvery);
 }
 
 // ---- Reading everything
 
 Async<Result<Duration>> AntiEntropy::RepairOrRescan() {
   const auto every = static_cast<uint64_t>(shard_->config->anti_entropy_rescan.count());
-  for (auto& [partition, ranges] : OwnedRanges()) {
+  for (auto& [partition, ranges] : OwnedByPartition()) {
     if (!IsScheduled() || !shard_->serving || !requests_.empty()) break;
     const uint64_t last = shard_->journal.StateOf(partition).rescanned;
     if (last == 0 || (every > 0 && shard_->journal.Now() >= last + every))
@@ -176,7 +159,6 @@ Async<> AntiEntropy::Rescan(PartitionId partition, std::vector<ReplicaRange> ran
   const bool walks = shard_->journal.StateOf(partition).rescanned != 0;
   const CorruptKeys::Checked checked = co_await comparisons_.corrupt_keys().Check(partition, wanted);
   for (const ReplicaRange range : ranges) {
-    comparisons_.trees().MarkAll(range);
     if (check_beside_objects_) static_cast<void>(co_await check_beside_objects_(range));
     for (const NodeId peer : OtherOwnersOf(range)) {
       const bool initiates = checked.has_unreadable || (walks && InitiatesExchange(shard_->self, peer, partition));
@@ -188,7 +170,7 @@ Async<> AntiEntropy::Rescan(PartitionId partition, std::vector<ReplicaRange> ran
 }
 
 Async<> AntiEntropy::RunRepair(RepairRequest request) {
-  std::map<PartitionId, std::vector<ReplicaRange>> owned = OwnedRanges();
+  std::map<PartitionId, std::vector<ReplicaRange>> owned = OwnedByPartition();
   std::erase_if(owned, [&request](const auto& each) { return request.partition && *request.partition != each.first; });
   std::map<ReplicaRange, std::vector<NodeId>> peers;
   RepairProgress progress;
@@ -203,7 +185,6 @@ Async<> AntiEntropy::RunRepair(RepairRequest request) {
     bool readable = checked.complete && !checked.has_corrupt;
     const uint64_t failed = progress.keys_failed;
     for (const ReplicaRange range : ranges) {
-      comparisons_.trees().MarkAll(range);
       if (check_beside_objects_ && !co_await check_beside_objects_(range)) readable = false;
       // Without other owners it is not known what was there.
       if (peers[range].empty() && checked.has_unreadable) readable = false;
@@ -257,31 +238,23 @@ Async<Result<Duration>> AntiEntropy::RefetchLost() {
 }
 
 Async<bool> AntiEntropy::Refetch(PartitionId partition) {
-  MerkleTrees& trees = comparisons_.trees();
   const TopologyVersion began_at = shard_->topology().version;
   // The tables may have held a copy that this node has reported as complete, and on which majorities will rely.
   bool complete = !shard_->topology().HasConsistentTypes() ||
                   std::ranges::none_of(NsInUse(shard_->topology()), [&](uint32_t n_val) {
-                    return trees.MayHold({partition, n_val}) && !trees.Owns({partition, n_val});
+                    return MayHold(*shard_, shard_->self, {partition, n_val}) && !Owns(*shard_, {partition, n_val});
                   });
-  for (const ReplicaRange tree : trees.Owned()) {
-    if (tree.partition != partition) continue;
-    const size_t others = OtherOwnersOf(tree).size();
-    if (co_await CompareWithOwners(tree) < others) complete = false;
+  for (const ReplicaRange range : OwnedRanges(*shard_)) {
+    if (range.partition != partition) continue;
+    const size_t others = OtherOwnersOf(range).size();
+    if (co_await CompareWithOwners(range) < others) complete = false;
   }
   co_return shard_->topology().version == began_at&& complete;
 }
 
 Async<Result<std::vector<TreeRoot>>> AntiEntropy::Roots(PartitionId partition) {
-  MerkleTrees& trees = comparisons_.trees();
-  std::vector<TreeRoot> roots;
-  for (const ReplicaRange tree : trees.Owned()) {
-    if (tree.partition != partition) continue;
-    const Status fresh = co_await trees.Refresh(tree, Urgency::kScheduled);
-    if (!fresh) co_return Fail(fresh.error());
-    roots.push_back({tree.n_val, trees.Nodes(tree, 0, {0}).front(), trees.Marked(tree)});
-  }
-  co_return roots;
+  const TimePoint deadline = shard_->Now() + shard_->config->anti_entropy_timeout;
+  return ReadRoots(comparisons_.ReaderFor(Urgency::kAwaited), partition, deadline);
 }
 
 }  // namespace dynamo

@@ -33,10 +33,8 @@ class AntiEntropy {
 
   // Call it once the shard serves. Needs a topology, as all below.
   void Start();
-  void OnObjectWritten(const PlacedKey& key) { comparisons_.trees().OnObjectWritten(key); }
   // The stored object fails its checksum: it is soon repaired from the other owners.
   void OnCorrupt(const Bytes& storage_key) { comparisons_.corrupt_keys().Add(storage_key); }
-  void OnTopology() { comparisons_.trees().OnTopology(); }
   // That member, or this node, may have missed writes.
   void OnMemberUp();
   Comparisons& comparisons() { return comparisons_; }
@@ -58,7 +56,7 @@ class AntiEntropy {
   // that stays unreadable.
   void OnRescan(std::function<Async<bool>(ReplicaRange)> check) { check_beside_objects_ = std::move(check); }
 
-  // The up-to-date roots of the partition's trees that this node owns.
+  // As ReadRoots.
   Async<Result<std::vector<TreeRoot>>> Roots(PartitionId partition);
 
  private:
@@ -70,9 +68,8 @@ class AntiEntropy {
 
   bool IsScheduled() const { return shard_->config->anti_entropy_interval > Duration::zero(); }
   std::vector<NodeId> OtherOwnersOf(ReplicaRange range);
-  // The ranges that this node owns, by partition.
-  std::map<PartitionId, std::vector<ReplicaRange>> OwnedRanges();
-  // One for each partition and other owner with journals that is up.
+  std::map<PartitionId, std::vector<ReplicaRange>> OwnedByPartition();
+  // One for each partition and other owner that is up.
   std::vector<Step> StepsOfCursors();
   // Counts and logs a comparison.
   void Record(Step step, const Result<Differences>& found);
@@ -81,7 +78,6 @@ class AntiEntropy {
   // All steps are for one shard of one peer.
   Async<> PollAndPull(PeerShard to, std::vector<Step> steps, peer::JournalPoll poll);
   Async<Result<Duration>> WalkAllOwed();
-  Async<> CompareWithEarlierReleases();
 
   Async<Result<Duration>> RepairOrRescan();
   Async<> Rescan(PartitionId partition, std::vector<ReplicaRange> ranges);
@@ -99,7 +95,6 @@ class AntiEntropy {
   std::set<PeerShard> polled_;  // Those of `polls_`.
   Job pulling_, walking_, rescanning_, refetching_;
   std::deque<RepairRequest> requests_;
-  TimePoint compare_trees_at_;
   std::function<void(const RepairProgress&)> progress_;
   std::function<Async<bool>(ReplicaRange)> check_beside_objects_;
 };

@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/protocol/protocol_versions.h"
 #include "node/service/antientropy/pull.h"
-#include "node/service/antientropy/tree_exchange.h"
 #include "node/service/antientropy/walk.h"
 
 namespace dynamo {
@@ -16,13 +14,8 @@ Comparisons::Comparisons(LocalShard* shard)
                  shard->config->anti_entropy_bytes_per_second),
       awaited_(&shard->env, &shard->background_admission, Urgency::kAwaited, /*bytes_per_second=*/0),
       corrupt_keys_(shard, &scheduled_),
-      trees_(shard, &scheduled_, &awaited_),
-      server_(shard, &trees_, [this](Urgency urgency) { return ReaderFor(urgency); }),
-      turns_(shard->env.scope, shard->config->key_waiters_max) {
-  trees_.OnCorrupt([this](const Bytes& storage_key) { corrupt_keys_.Add(storage_key); });
-}
-
-bool Comparisons::HasJournals(NodeId peer) const { return shard_->Supports(peer, kRelease030Version); }
+      server_(shard, [this](Urgency urgency) { return ReaderFor(urgency); }),
+      turns_(shard->env.scope, shard->config->key_waiters_max) {}
 
 SliceReader Comparisons::ReaderFor(Urgency urgency) {
   return {shard_, urgency == Urgency::kAwaited ? &awaited_ : &scheduled_,
@@ -43,55 +36,33 @@ Comparison Comparisons::BeginWithin(ReplicaRange range, NodeId peer, Urgency urg
   return comparison;
 }
 
-Async<Status> Comparisons::ExchangeTrees(Comparison* comparison) {
-  Differences& found = comparison->found;
-  for (std::optional<LeafIndex> next = 0; next;) {
-    TreeExchange exchange(shard_, &trees_, comparison->reader.throttle, comparison->urgency, comparison->range,
-                          comparison->peer);
-    const Result<ExchangeResult> part = co_await exchange.Run(*next);
-    if (!part) co_return Fail(part.error());
-    found.leaves_differing += part->leaves_differing;
-    found.keys_repaired += part->keys_repaired;
-    found.keys_failed += part->keys_failed;
-    found.keys_missed += part->keys_missed;
-    found.unreadable.insert(part->unreadable.begin(), part->unreadable.end());
-    next = part->next;
-  }
-  co_return Status{};
-}
-
 Async<Result<Differences>> Comparisons::CompareAll(ReplicaRange range, NodeId peer, Urgency urgency, Throttle* throttle,
                                                    std::function<bool()> wanted) {
   Comparison comparison = BeginWithin(range, peer, urgency, throttle);
-  const Status done =
-      co_await (HasJournals(peer) ? WalkPartition(&comparison, std::move(wanted)) : ExchangeTrees(&comparison));
+  const Status done = co_await WalkPartition(&comparison, std::move(wanted));
   co_return done.map([&comparison] { return std::move(comparison.found); });
 }
 
 Async<Result<std::vector<LeafIndex>>> Comparisons::DifferingLeaves(ReplicaRange range, NodeId peer,
                                                                    Throttle* throttle) {
   Comparison comparison = BeginWithin(range, peer, Urgency::kAwaited, throttle);
-  if (HasJournals(peer)) co_return co_await FindDifferingLeaves(&comparison);
-  TreeExchange exchange(shard_, &trees_, throttle, Urgency::kAwaited, range, peer);
-  co_return co_await exchange.DifferingLeaves();
+  co_return co_await FindDifferingLeaves(&comparison);
 }
 
 Async<bool> Comparisons::FetchAllOf(ReplicaRange range, NodeId peer) {
-  if (HasJournals(peer)) {
-    Comparison comparison = Begin(range, peer, Urgency::kAwaited);
-    Pull pull(&comparison, &turns_);
-    Status done = co_await pull.ReadJournal();
-    if (done) done = co_await pull.WalkOwed();
-    shard_->metrics->keys_repaired.Add(comparison.found.keys_repaired);
-    if (done) {
-      const std::map<NodeId, JournalCursor>& cursors = shard_->journal.StateOf(range.partition).cursors;
-      const bool excludes_the_range = std::ranges::any_of(shard_->topology().types, [&](const auto& type) {
-        return PlacedBy(type.second) == range.n_val && comparison.excluded.contains(type.first);
-      });
-      co_return !excludes_the_range && cursors.contains(peer) && cursors.at(peer).owed.empty();
-    }
-    if (done.error().code != Errc::kNotFound) co_return false;
+  Comparison comparison = Begin(range, peer, Urgency::kAwaited);
+  Pull pull(&comparison, &turns_);
+  Status done = co_await pull.ReadJournal();
+  if (done) done = co_await pull.WalkOwed();
+  shard_->metrics->keys_repaired.Add(comparison.found.keys_repaired);
+  if (done) {
+    const std::map<NodeId, JournalCursor>& cursors = shard_->journal.StateOf(range.partition).cursors;
+    const bool excludes_the_range = std::ranges::any_of(shard_->topology().types, [&](const auto& type) {
+      return PlacedBy(type.second) == range.n_val && comparison.excluded.contains(type.first);
+    });
+    co_return !excludes_the_range && cursors.contains(peer) && cursors.at(peer).owed.empty();
   }
+  if (done.error().code != Errc::kNotFound) co_return false;
   const Result<Differences> found = co_await CompareAll(range, peer, Urgency::kAwaited);
   co_return found && found->lacks_nothing();
 }

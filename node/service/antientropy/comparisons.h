@@ -1,4 +1,4 @@
-// The comparisons of one shard with other owners, each in the way that the other owner's release understands.
+// The comparisons of one shard with other owners: pulls of their journals, and walks.
 #pragma once
 
 #include <functional>
@@ -7,7 +7,6 @@
 
 #include "node/service/antientropy/corrupt_keys.h"
 #include "node/service/antientropy/key_repair.h"
-#include "node/service/antientropy/merkle_trees.h"
 #include "node/service/antientropy/owner_server.h"
 
 namespace dynamo {
@@ -18,9 +17,8 @@ class Comparisons {
   // `shard` outlives it.
   explicit Comparisons(LocalShard* shard);
 
-  MerkleTrees& trees() { return trees_; }
   CorruptKeys& corrupt_keys() { return corrupt_keys_; }
-  bool HasJournals(NodeId peer) const;
+  SliceReader ReaderFor(Urgency urgency);
 
   // Compares all objects of the range, and repairs both nodes. `throttle` outlives the call; nullptr: that of the
   // urgency. `wanted`: as for WalkPartition.
@@ -32,21 +30,18 @@ class Comparisons {
   // True: this node has all objects of the range that the peer had at the call. It reads only what has changed since
   // the last time.
   Async<bool> FetchAllOf(ReplicaRange range, NodeId peer);
-  // The two halves of that, as Pull has them, at the pace of scheduled work. The peer has journals.
+  // The two halves of that, as Pull has them, at the pace of scheduled work.
   Async<Result<Differences>> PullJournal(ReplicaRange range, NodeId peer);
   Async<Result<Differences>> WalkOwed(ReplicaRange range, NodeId peer);
 
  private:
-  SliceReader ReaderFor(Urgency urgency);
   Comparison Begin(ReplicaRange range, NodeId peer, Urgency urgency);
   // The same, without the bucket types of other ranges.
   Comparison BeginWithin(ReplicaRange range, NodeId peer, Urgency urgency, Throttle* throttle);
-  Async<Status> ExchangeTrees(Comparison* comparison);
 
   LocalShard* shard_;
   Throttle scheduled_, awaited_;
   CorruptKeys corrupt_keys_;
-  MerkleTrees trees_;
   OwnerServer server_;
   std::map<PartitionId, const Comparison*> pulls_;  // One running scheduled pull of each.
   KeyLocks turns_;

@@ -3,8 +3,25 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace dynamo {
+
+bool Owns(ShardContext& shard, ReplicaRange range) {
+  return shard.PreferenceListOf(range.partition, range.n_val).Owns(shard.self);
+}
+
+std::vector<ReplicaRange> OwnedRanges(ShardContext& shard) {
+  const std::set<uint32_t> n_vals = NsInUse(shard.topology());
+  std::vector<ReplicaRange> owned;
+  for (PartitionId partition = 0; partition < shard.topology().partitions; ++partition) {
+    if (shard.ShardOf(partition) != shard.env.link->self()) continue;
+    for (const uint32_t n_val : n_vals) {
+      if (Owns(shard, {partition, n_val})) owned.push_back({partition, n_val});
+    }
+  }
+  return owned;
+}
 
 bool MayHold(ShardContext& shard, NodeId node, ReplicaRange range) {
   if (shard.PreferenceListOf(range.partition, range.n_val).Owns(node)) return true;
@@ -36,7 +53,7 @@ Status CheckOwnsRange(ShardContext& shard, const peer::RangeId& range) {
     return Fail(Errc::kUnavailable,
                 fmt::format("this node is behind: it holds epoch {}.{}", here.generation, here.epoch));
   }
-  if (shard.PreferenceListOf(range.partition(), range.n_val()).Owns(shard.self)) return {};
+  if (Owns(shard, NameOf(range))) return {};
   return Fail(Errc::kNotOwner, fmt::format("this node does not own partition {} with N={} in epoch {}.{}",
                                            range.partition(), range.n_val(), here.generation, here.epoch));
 }

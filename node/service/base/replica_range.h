@@ -4,6 +4,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <vector>
 
 #include "node/protocol/peer.pb.h"
 #include "node/service/base/shard_context.h"
@@ -17,6 +18,10 @@ struct ReplicaRange {
   friend auto operator<=>(const ReplicaRange&, const ReplicaRange&) = default;
 };
 
+// Whether this node is a current owner.
+bool Owns(ShardContext& shard, ReplicaRange range);
+// The ranges of this shard's partitions that this node owns, in ring order.
+std::vector<ReplicaRange> OwnedRanges(ShardContext& shard);
 // Whether the node is a current or pending owner.
 bool MayHold(ShardContext& shard, NodeId node, ReplicaRange range);
 

@@ -74,7 +74,6 @@ struct ServiceConfig {
   uint64_t anti_entropy_bytes_max = 16u << 20;  // Of the objects that one step of a comparison covers.
   uint64_t journal_bytes_min = 256u << 10;    // Of chunks that a partition keeps for a late owner, however small it is.
   Duration anti_entropy_timeout{60'000'000};  // For one response about a tree.
-  size_t merkle_trees_max = SIZE_MAX;         // Per shard.
   size_t corrupt_keys_max = 10'000;           // Keys of corrupt objects remembered for repair, per shard.
 
   uint32_t transfer_max_concurrent = 8;    // Partitions that a shard receives at a time; 0: none.

@@ -55,7 +55,6 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
     ReportIfDrained();
   });
   context_.store.OnObjectWritten([this](const PlacedKey& key) {
-    anti_entropy_.OnObjectWritten(key);
     values_.tables().OnObjectWritten(key);
     unowned_.OnObjectWritten(key);
     sites_.trees.OnObjectWritten(key);
@@ -120,7 +119,6 @@ void Shard::UseAddresses(const ClusterView& view) {
 void Shard::OnTopology(const Topology& topology, const Topology* before) {
   context_.env.transport->SetCluster(topology.cluster);
   groups_.OnTopology();
-  anti_entropy_.OnTopology();
   transfer_.OnTopology();
   unowned_.OnTopology();
   sites_.OnTopology(before);

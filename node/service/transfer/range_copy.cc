@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/service/antientropy/tree_exchange.h"
+#include "node/service/antientropy/key_repair.h"
 
 namespace dynamo {
 namespace {

@@ -33,17 +33,15 @@ std::string DifferingKey(const std::vector<SimNode*>& owners, const Topology& to
 }  // namespace
 
 Hash128 RootFromDisk(SimDisk& disk, const Topology& topology, PartitionId partition, uint32_t n_val) {
-  std::map<LeafIndex, LeafHash> leaves;
+  HashTree tree;
   for (const auto& [storage_key, object] : disk.applied(ColumnFamily::kObjects)) {
     const Hash128 position = PositionOfStorageKey(storage_key);
     if (PartitionOf(position, topology.partitions) != partition) continue;
     const auto type = topology.types.find(ParseStorageKey(storage_key).value().type);
     if (type == topology.types.end() || type->second.n_val != n_val) continue;
-    leaves[LeafOf(position, topology.partitions)].Add(storage_key, DigestOf(object));
+    tree.Add(LeafOf(position, topology.partitions), storage_key, DigestOf(object));
   }
-  HashTree tree;
-  for (const auto& [leaf, hash] : leaves) tree.SetLeaf(leaf, hash.value(), tree.Now());
-  return tree.root();
+  return tree.Root();
 }
 
 std::vector<std::string> CompareTrees(SimCluster& cluster) {

@@ -61,8 +61,6 @@ TEST(Sizing, TheManualHasTheTable) {
   add_row("| The largest value that a client may write, in MiB |",
           [&](const Sizing& of) { return mib(of.service.object_bytes_max); });
   add_row("| The elements to which a hash or set may grow |", [](const Sizing& of) { return of.service.elements_max; });
-  add_row("| Merkle trees for `/roots` and for members of release 0.2.0: one for each partition and N |",
-          [](const Sizing& of) { return of.service.merkle_trees_max; });
   add_row("| One Redis step, in MiB |", [&](const Sizing& of) { return mib(of.service.step_memory_bytes_max); });
   add_row("| All request bodies above 64 KiB, and likewise all responses, in MiB |",
           [&](const Sizing& of) { return mib(of.body_bytes); });

@@ -1,4 +1,5 @@
 // Anti-entropy between owners that differ and have no hints.
+#include "tests/sim/cluster/trees.h"
 #include "tests/sim/scenarios/service_testing.h"
 
 namespace dynamo::sim {
@@ -59,16 +60,18 @@ TEST(AntiEntropy, RepairsNodeThatMissedWritesWithoutHints) {
   for (int i = 0; i < 30; ++i) EXPECT_TRUE(AreEqual(cluster, 0, 2, NumberedKey(i))) << i;
 }
 
-TEST(AntiEntropy, ComparesTreesWithOwnersThatKeepNoJournals) {
-  SimClusterConfig config = WithoutHints();
-  config.protocol_version = kRelease020Version;
+bool OwnersAreEqualAfterAWalk(std::string_view bug) {
+  SimClusterConfig config = OnDemand();
+  config.planted = bug;
   TestCluster cluster(config);
   WriteWithoutTheLast(cluster, 30);
-  EXPECT_EQ(RepairAndWait(cluster, 2, PartitionOfKey(cluster, NumberedKey(0))).exchanges_done, 2u);
-  EXPECT_TRUE(AreEqual(cluster, 0, 2, NumberedKey(0)));
-  cluster.RunFor(6min);
-  for (int i = 0; i < 30; ++i) EXPECT_TRUE(AreEqual(cluster, 0, 2, NumberedKey(i))) << i;
-  EXPECT_TRUE(ShardOf(cluster, 2).context().journal.StateOf(0).cursors.empty());
+  RepairAndWait(cluster, 2);
+  return CompareTrees(cluster).empty();
+}
+
+TEST(AntiEntropy, WalkDescendsWhereTheRootsOfASliceDiffer) {
+  EXPECT_TRUE(OwnersAreEqualAfterAWalk(kNoBug));
+  EXPECT_FALSE(OwnersAreEqualAfterAWalk("roots-not-compared"));
 }
 
 TEST(AntiEntropy, RepairsBothOwnersAndKeepsSiblings) {
@@ -298,9 +301,9 @@ TEST(AntiEntropy, CorruptObjectWithoutCopiesStaysCorrupt) {
 
 peer::Request RootOf(PartitionId partition, uint32_t n_val) {
   peer::Request request;
-  request.mutable_tree_get()->mutable_range()->set_partition(partition);
-  request.mutable_tree_get()->mutable_range()->set_n_val(n_val);
-  request.mutable_tree_get()->add_nodes(0);
+  request.mutable_walk_get()->mutable_range()->set_partition(partition);
+  request.mutable_walk_get()->mutable_range()->set_n_val(n_val);
+  request.mutable_walk_get()->set_root(1);
   return request;
 }
 
@@ -319,16 +322,6 @@ TEST(AntiEntropy, RejectsNonOwnerWithCurrentEpoch) {
 TEST(AntiEntropy, RejectsAndCountsMalformedRequests) {
   TestCluster cluster(OnDemand());
   std::vector<peer::Request> bad{RootOf(1'000'000, 3), RootOf(0, 0), RootOf(0, 1'000'000)};
-  bad.push_back(RootOf(0, 3));
-  bad.back().mutable_tree_get()->add_nodes(0);  // Twice.
-  bad.push_back(RootOf(0, 3));
-  bad.back().mutable_tree_get()->set_level(99);
-  bad.emplace_back().mutable_leaf_get()->mutable_range()->set_n_val(3);
-  bad.back().mutable_leaf_get()->set_leaf(kTreeLeaves);
-  bad.emplace_back().mutable_leaf_get()->mutable_range()->set_n_val(3);
-  bad.back().mutable_leaf_get()->set_after("\xff of another leaf");
-  bad.emplace_back().mutable_walk_get()->mutable_range()->set_n_val(3);
-  bad.back().mutable_walk_get()->mutable_range()->set_partition(1'000'000);
   bad.emplace_back().mutable_journal_get()->mutable_range()->set_n_val(1'000'000);
   for (const peer::Request& request : bad) {
     const auto refused = SendAs(cluster, cluster.IdOf(0), 1, request);
@@ -336,6 +329,13 @@ TEST(AntiEntropy, RejectsAndCountsMalformedRequests) {
     EXPECT_EQ(refused.error().code, Errc::kInvalidArgument);
   }
   EXPECT_EQ(cluster.Sample("dynamo_anti_entropy_requests_refused_total"), bad.size());
+}
+
+TEST(AntiEntropy, RejectsASpanOfAnotherPartition) {
+  TestCluster cluster(OnDemand());
+  peer::Request request = RootOf(0, 3);
+  request.mutable_walk_get()->set_last(UINT64_MAX);
+  EXPECT_EQ(SendAs(cluster, cluster.IdOf(0), 1, request).error().code, Errc::kInvalidArgument);
 }
 
 TEST(AntiEntropy, EachOfTwoOwnersInitiatesHalfOfTheExchanges) {

@@ -80,16 +80,6 @@ TEST(ShortMemory, HintsBeyondTheListInMemoryAreReadAndDelivered) {
   read_all();
 }
 
-TEST(ShortMemory, ARepairNeedsNoMemoryForTrees) {
-  SimClusterConfig config;
-  config.service.merkle_trees_max = 1;
-  TestCluster cluster(config);
-  AdminHandler& admin = cluster.node(0).service().admin();
-  Must(admin.StartRepair("repair", std::nullopt));
-  ASSERT_TRUE(cluster.RunUntil([&admin] { return admin.Repair("repair")->state == RepairProgress::State::kDone; }));
-  EXPECT_EQ(admin.Repair("repair")->exchanges_done, 2 * config.partitions);
-}
-
 TEST(ShortMemory, AcknowledgedWritesStayAndRefusedOnesHaveNoEffect) {
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     FakeMemory memory(1u << 20);

@@ -65,7 +65,7 @@ class FakeAdmin : public AdminHandler {
   std::vector<RepairProgress> Repairs() const override { return repairs; }
   Async<Result<std::vector<TreeRoot>>> TreeRoots(PartitionId partition) override {
     if (partition > 7) co_return Fail(Errc::kInvalidArgument, "no partition 8");
-    co_return std::vector<TreeRoot>{{3, {1, 2}, 4}};
+    co_return std::vector<TreeRoot>{{3, {1, 2}}};
   }
   Async<std::vector<MemberReport>> Reports() override { co_return std::vector<MemberReport>{}; }
   void SetAdminApi(std::function<Async<AdminReply>(AdminCall)> answer) override { api = std::move(answer); }
@@ -453,7 +453,7 @@ TEST_F(AdminApiTest, ReportsTheRootsOfMerkleTrees) {
   EXPECT_EQ(roots.partition, 5u);
   EXPECT_EQ(roots.trees.at(0).n_val, 3u);
   EXPECT_EQ(roots.trees.at(0).root, "00000000000000010000000000000002");
-  EXPECT_EQ(roots.trees.at(0).leaves_marked, 4u);
+  EXPECT_EQ(roots.trees.at(0).leaves_marked, 0u);
   for (const char* bad : {"/roots", "/roots?partition=", "/roots?partition=x", "/roots?partition=8"}) {
     EXPECT_EQ(Ask(verb::get, bad).result_int(), 400u) << bad;
   }

@@ -11,12 +11,6 @@ namespace {
 
 uint32_t AnyRing() { return uint32_t{1} << *rc::gen::inRange(3, 13); }
 
-TEST(LeafRange, HasARootItsChildrenAndLeaves) {
-  EXPECT_EQ(NodesOfLevel(0), 1u);
-  EXPECT_EQ(NodesOfLevel(1), kTreeFanOut);
-  EXPECT_EQ(NodesOfLevel(kTreeLevels - 1), kTreeLeaves);
-}
-
 RC_GTEST_PROP(LeafRange, KeyIsInTheRangeOfItsLeafOnly, (uint64_t high, uint64_t low)) {
   const uint32_t partitions = AnyRing();
   const Hash128 position{high, low};
