@@ -39,6 +39,9 @@ inline constexpr uint8_t kRelease020Version = 9;
 // to 12 as its newest.
 inline constexpr uint8_t kRelease030Version = 13;
 
+// Release 0.4.0 and later ones answer BackupTreeCheck.
+inline constexpr uint8_t kRelease040Version = 14;
+
 // Whether the topology has a bucket type that needs one of these versions.
 bool HasCrdts(const Topology& topology);
 bool HasRedisKeys(const Topology& topology);

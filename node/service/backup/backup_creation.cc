@@ -25,7 +25,10 @@ namespace dynamo {
 namespace {
 
 constexpr Duration kTreeTimeout = std::chrono::hours(24);
-constexpr Duration kDownMax = std::chrono::minutes(1);  // Then an owner's tree is given to another one.
+constexpr Duration kCheckOwnerEvery = std::chrono::seconds(10);
+constexpr Duration kCheckTimeout = std::chrono::seconds(5);
+constexpr int kFailedChecksMax = 6;  // In a row. Then the tree is given to another owner.
+constexpr Duration kReadTablesFor = std::chrono::minutes(1);
 constexpr Duration kRetryAfter = std::chrono::seconds(10);
 constexpr Duration kRetryFor = std::chrono::minutes(10);  // Since the last tree was written.
 constexpr size_t kTreesAtOnceMax = 1024;
@@ -236,7 +239,7 @@ void BackupCreation::AddIndexesInParent(const Tree& tree, peer::BackupTree* requ
 Async<Result<BackupCreation::ActiveTables>> BackupCreation::ReadActiveTables() {
   ShardContext& shard = *node_->shard;
   if (!HasTables(shard.topology())) co_return ActiveTables();
-  for (const TimePoint until = shard.Now() + kDownMax;;) {
+  for (const TimePoint until = shard.Now() + kReadTablesFor;;) {
     Result<ActiveTables> active = co_await node_->tables->ActiveTables();
     if (active || progress_->cancelled || shard.Now() >= until) co_return active;
     co_await shard.env.Sleep(std::chrono::seconds(1));
@@ -401,6 +404,7 @@ peer::BackupTree BackupCreation::RequestFor(const Tree& tree) const {
   request.set_url(progress_->job.url);
   request.set_backup(manifest_.id());
   request.set_in_parts(true);
+  request.set_id(node_->shard->env.random->Secret());
   AddIndexesInParent(tree, &request);
   for (const std::string& type : tree.types) request.add_types(type);
   return request;
@@ -409,19 +413,40 @@ peer::BackupTree BackupCreation::RequestFor(const Tree& tree) const {
 Async<Result<peer::BackedUpTree>> BackupCreation::Ask(NodeId owner, peer::BackupTree request) {
   ShardContext& shard = *node_->shard;
   ++writing_[owner];
+  peer::BackupTreeCheck check;
+  *check.mutable_range() = request.range();
+  check.set_id(request.id());
   const TimePoint deadline = shard.Now() + kTreeTimeout;
   auto call = owner == shard.self ? WriteHere(node_, std::move(request), deadline)
                                   : node_->peers->Call<peer::BackedUpTree>(owner, std::move(request), deadline);
-  // A process that hangs answers no more, and its connection stays.
-  auto written = co_await AwaitUnless<Result<peer::BackedUpTree>>(
-      shard.env.scope, shard.env.clock, std::move(call), [this, owner, &shard, up_at = shard.Now()]() mutable {
-        if (shard.IsUp(owner)) up_at = shard.Now();
-        return progress_->cancelled || shard.Now() >= up_at + kDownMax;
-      });
-  if (!written) co_return Fail(Errc::kUnavailable, progress_->cancelled ? "cancelled" : "it is down");
+  const Awaited<Result<peer::BackedUpTree>> answer(shard.env.scope);
+  shard.env.scope->Spawn(PassResult(std::move(call), answer));
+
+  // The connection stays if the owner hangs, and may stay if the request or its answer is lost.
+  int failed_checks = 0;
+  TimePoint check_at = shard.Now() + kCheckOwnerEvery;
+  while (!co_await answer.WaitUntil(shard.env.clock, shard.Now() + std::chrono::seconds(1))) {
+    if (progress_->cancelled) co_return Fail(Errc::kUnavailable, "cancelled");
+    if (failed_checks == kFailedChecksMax)
+      co_return Fail(Errc::kUnavailable, shard.IsUp(owner) ? "the request or its answer was lost" : "it is down");
+    if (shard.Now() < check_at) continue;
+    check_at = shard.Now() + kCheckOwnerEvery;
+    const bool is_at_work = co_await IsAtWork(owner, check);
+    failed_checks = is_at_work ? 0 : failed_checks + 1;
+  }
+
+  Result<peer::BackedUpTree> written = answer.Take();
   // An owner that has failed is asked less, since it may fail again, and only after long.
-  if (*written || written->error().code == Errc::kNotOwner) --writing_[owner];
-  co_return std::move(*written);
+  if (written || written.error().code == Errc::kNotOwner) --writing_[owner];
+  co_return written;
+}
+
+Async<bool> BackupCreation::IsAtWork(NodeId owner, peer::BackupTreeCheck check) {
+  ShardContext& shard = *node_->shard;
+  if (owner == shard.self) co_return true;
+  if (!shard.Supports(owner, kRelease040Version)) co_return shard.IsUp(owner);
+  const auto confirmed = co_await node_->peers->Call<peer::Done>(owner, std::move(check), shard.Now() + kCheckTimeout);
+  co_return confirmed.has_value();
 }
 
 Async<Result<peer::BackedUpTree>> BackupCreation::WriteHere(const BackupNode* node, peer::BackupTree request,

@@ -68,7 +68,9 @@ class BackupCreation {
   // writes come last. For a consistent type, the first one, which usually leads. None: all were asked.
   NodeId NextOwner(const Tree& tree, const std::set<NodeId>& asked);
   peer::BackupTree RequestFor(const Tree& tree) const;
+  // kUnavailable: the job is cancelled, or the owner has not confirmed for a minute that it works on the request.
   Async<Result<peer::BackedUpTree>> Ask(NodeId owner, peer::BackupTree request);
+  Async<bool> IsAtWork(NodeId owner, peer::BackupTreeCheck check);
   // `node` outlives it.
   static Async<Result<peer::BackedUpTree>> WriteHere(const BackupNode* node, peer::BackupTree request,
                                                      TimePoint deadline);

@@ -19,10 +19,23 @@ BackupSource::BackupSource(LocalShard* shard, AntiEntropy* anti_entropy, consist
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
       turns_(shard->env.scope, kWaitingMax) {
   handlers->Add(this, &BackupSource::OnBackupTree);
+  handlers->Add(this, &BackupSource::OnCheck);
 }
 
 void BackupSource::OnBackupTree(NodeId /*from*/, peer::BackupTree request, PeerReply<peer::BackedUpTree> reply) {
-  shard_->env.scope->Spawn(ReplyWith(std::move(reply), Write(std::move(request))));
+  shard_->env.scope->Spawn(WriteAndReply(std::move(request), std::move(reply)));
+}
+
+Async<> BackupSource::WriteAndReply(peer::BackupTree request, PeerReply<peer::BackedUpTree> reply) {
+  const auto id = unanswered_.insert(request.id());
+  Result<peer::BackedUpTree> written = co_await Write(std::move(request));
+  unanswered_.erase(id);
+  reply(std::move(written));
+}
+
+void BackupSource::OnCheck(NodeId /*from*/, peer::BackupTreeCheck check, PeerReply<peer::Done> reply) {
+  if (!unanswered_.contains(check.id())) return reply(Fail(Errc::kNotFound, "this node has no such request"));
+  reply(peer::Done());
 }
 
 Async<Result<peer::BackedUpTree>> BackupSource::Write(peer::BackupTree request) {

@@ -1,6 +1,9 @@
 // A shard's part in backups: writes the trees that this node owns when the node that runs the backup asks for them.
 #pragma once
 
+#include <cstdint>
+#include <set>
+
 #include "node/env/async/key_locks.h"
 #include "node/service/antientropy/anti_entropy.h"
 #include "node/service/background/throttle.h"
@@ -24,12 +27,15 @@ class BackupSource {
 
  private:
   void OnBackupTree(NodeId from, peer::BackupTree request, PeerReply<peer::BackedUpTree> reply);
+  Async<> WriteAndReply(peer::BackupTree request, PeerReply<peer::BackedUpTree> reply);
+  void OnCheck(NodeId from, peer::BackupTreeCheck check, PeerReply<peer::Done> reply);
 
   LocalShard* shard_;
   AntiEntropy* anti_entropy_;
   consistent::Groups* groups_;
   Throttle throttle_;
   KeyLocks turns_;
+  std::multiset<uint64_t> unanswered_;  // The ids of peers' requests. The network may repeat one.
 };
 
 }  // namespace dynamo

@@ -54,7 +54,7 @@ Async<Status> RangeBackup::ChoosePart(Hash128 position) {
     return !parents_.empty() && (parent_.positions().empty() || *parent_.positions().rbegin() < position.high);
   };
   const size_t objects_max = shard_->config->backup_index_objects * (parent_.positions().empty() ? 1 : 2);
-  if (writer_ && (!request_.in_parts() || (!has_passed_parent() && objects_of_part_ < objects_max))) co_return Status{};
+  if (writer_ && !has_passed_parent() && objects_of_part_ < objects_max) co_return Status{};
   if (Status ended = co_await EndPart(); !ended) co_return ended;
   for (; has_passed_parent(); parents_.pop_front()) {
     Result<peer::BackupIndex> read = co_await ReadParent(parents_.front());

@@ -64,7 +64,6 @@ Result<RestoredCut> RestoreElsewhere(SimCluster* source, SimBackupFolders::Files
 void CutCounts::Add(const CutCounts& other) {
   logs += other.logs;
   holes += other.holes;
-  restarts += other.restarts;
   times += other.times;
   pins += other.pins;
   backups += other.backups;
@@ -153,13 +152,7 @@ Async<Status> TableCuts::TakeLog(WallMicros time, RecoveryHandler* recovery) {
   if (!pins) co_return Fail(pins.error());
   Result<LogStatus> status = co_await recovery->ReadLog();
   if (status && status->url.empty()) status = co_await recovery->SetLog({kLogUrl, plan_.days});
-  // No log starts while the release of a lost member is unknown.
-  if (!status && status.error().code == Errc::kUnsupported && !cluster_->LostMembers().empty()) co_return Status{};
   if (!status) co_return Fail(status.error());
-  // The error of one base stays until the next base has ended.
-  const std::string& error = status->error;
-  awaits_base_ = !status->is_current &&
-                 (error.empty() || error.starts_with("cannot make a base") || error.starts_with("log/folder"));
   const WallMicros latest = status->window.empty() ? 0 : status->window.back().latest_us;
   if (!status->is_current || latest < time || latest > WallTimeAt(cluster_->world().now() + std::chrono::minutes(1))) {
     co_return Fail(Errc::kUnavailable, fmt::format("current: {}, until {}, error: {}", status->is_current,
@@ -182,16 +175,8 @@ std::vector<oracle::Violation> TableCuts::Check(const std::vector<MadeBackup>& b
 void TableCuts::CheckLog() {
   // The median of the clocks is right again after some probes.
   const WallMicros now = WallTimeAt(cluster_->world().now() + std::chrono::seconds(1));
-  const auto take = std::bind_front(&TableCuts::TakeLog, this, now);
-  Status current = Ask(take);
-  // Like any backup, a base waits a day for a request that the network has lost without breaking the connection. As
-  // BackupJobs does, the administrator then cancels the job.
-  if (!current && awaits_base_ && cluster_->network().counts().dropped + cluster_->network().counts().cut > 0) {
-    ++counts_.restarts;
-    current = Ask(std::bind_front(&TableCuts::Switch, this, false)).and_then([&] { return Ask(take); });
-  }
+  const Status current = Ask(std::bind_front(&TableCuts::TakeLog, this, now));
   if (!current) return Report("the log does not become current: " + current.error().message);
-  if (window_.empty()) return;
   ++counts_.logs;
   if (const Status stopped = Ask(std::bind_front(&TableCuts::Switch, this, false)); !stopped)
     return Report("the log does not stop: " + stopped.error().message);

@@ -30,7 +30,6 @@ struct MadeBackup {
 // Trivially copyable: sent between processes as bytes.
 struct CutCounts {
   uint64_t logs = 0, holes = 0;
-  uint64_t restarts = 0;  // Of logs whose base stood still after the faults.
   uint64_t times = 0, pins = 0, backups = 0;
   uint64_t times_with_right_clocks = 0;
 
@@ -83,7 +82,7 @@ class TableCuts {
   const Bank* bank_;
   std::function<void(const std::string&)> say_;
   Rng rng_;
-  bool is_on_ = false, stopping_ = false, awaits_base_ = false;
+  bool is_on_ = false, stopping_ = false;
   std::map<std::string, MadePin> made_pins_;
   Files at_loss_;  // What a cluster leaves that is lost during the faults.
   Files files_;

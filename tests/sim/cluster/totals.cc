@@ -43,10 +43,8 @@ std::string Operations(const OperationCounts& counts) {
 std::string Cuts(const CutCounts& cuts, std::string_view end) {
   if (cuts.logs + cuts.total() == 0) return "";
   return fmt::format(
-      "{} cuts of tables judged: {} times ({} with right clocks) and {} pins of {} logs with {} holes and {} stalled "
-      "bases, {} backups{}",
-      cuts.total(), cuts.times, cuts.times_with_right_clocks, cuts.pins, cuts.logs, cuts.holes, cuts.restarts,
-      cuts.backups, end);
+      "{} cuts of tables judged: {} times ({} with right clocks) and {} pins of {} logs with {} holes, {} backups{}",
+      cuts.total(), cuts.times, cuts.times_with_right_clocks, cuts.pins, cuts.logs, cuts.holes, cuts.backups, end);
 }
 
 std::string Faults(const FaultCounts& faults) {

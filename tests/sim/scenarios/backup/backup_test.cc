@@ -10,6 +10,7 @@
 #include "tests/lib/test_form.h"
 #include "tests/sim/scenarios/backup/backup_jobs.h"
 #include "tests/sim/scenarios/configs.h"
+#include "tests/sim/scenarios/service_testing.h"
 #include "tests/sim/written_backup.h"
 
 namespace dynamo::sim {
@@ -101,6 +102,67 @@ TEST(Backup, HasEachObjectOnceAndNothingDeleted) {
   EXPECT_EQ(listed[0].objects, kKeys);
   EXPECT_TRUE(listed[0].complete);
   EXPECT_FALSE(FilesOf(cluster).contains("running/" + made.job.backup));
+}
+
+// Loses one message of a backup at a node, and keeps the connection.
+class LossyOwner : public PeerHandler {
+ public:
+  enum class Loses : uint8_t { kNothing, kRequest, kAnswer };
+
+  LossyOwner(Shard* shard, Loses loses) : node_(&shard->peer_requests()), loses_(loses) {
+    shard->context().env.transport->SetHandler(this);
+  }
+
+  void OnPeerRequest(PeerRequest request, Responder respond) override {
+    const bool is_of_backup = Must(ParseRequest(request.body)).has_backup_tree();
+    const Loses now = is_of_backup ? std::exchange(loses_, Loses::kNothing) : Loses::kNothing;
+    if (now == Loses::kRequest) return;
+    if (now == Loses::kAnswer) respond = [](const SharedBytes&) {};
+    node_->OnPeerRequest(std::move(request), std::move(respond));
+  }
+  void OnPeerUnreachable(NodeId peer) override { node_->OnPeerUnreachable(peer); }
+
+ private:
+  PeerHandler* node_;
+  Loses loses_;
+};
+
+bool EndsWithinThreeMinutes(LossyOwner::Loses loses, uint32_t n_val, std::string_view bug) {
+  SimClusterConfig config;
+  config.n_val = n_val;
+  config.planted = bug;
+  TestCluster cluster(config);
+  PutBase(cluster, kKeys);
+  LossyOwner owner(&ShardOf(cluster, 1), loses);
+  const std::string job = StartJob(cluster, 0, JobOf(BackupJob::Kind::kCreate));
+  const auto has_ended = [&] { return ProgressOf(cluster, 0, job).state != BackupProgress::State::kRunning; };
+  if (!cluster.RunUntil(has_ended, std::chrono::minutes(3))) return false;
+  const BackupProgress made = ProgressOf(cluster, 0, job);
+  EXPECT_EQ(made.error, "");
+  EXPECT_THAT(made.gaps, IsEmpty());
+  EXPECT_THAT(ReadBackup(FilesOf(cluster), made.job.backup).objects, SizeIs(kKeys));
+  return true;
+}
+
+TEST(Backup, EndsAlthoughARequestOrItsAnswerIsLost) {
+  for (const auto loses : {LossyOwner::Loses::kRequest, LossyOwner::Loses::kAnswer}) {
+    EXPECT_TRUE(EndsWithinThreeMinutes(loses, /*n_val=*/3, kNoBug));
+    EXPECT_TRUE(EndsWithinThreeMinutes(loses, /*n_val=*/1, kNoBug));
+    EXPECT_FALSE(EndsWithinThreeMinutes(loses, /*n_val=*/3, "backup-trusts-live-owner"));
+  }
+}
+
+TEST(Backup, WaitsForAnOwnerThatWorksForMinutes) {
+  SimClusterConfig config;
+  config.n_val = 1;
+  config.service.backup_bytes_per_second = 100;
+  TestCluster cluster(config);
+  Must(cluster.Put(0, kKey, std::string(30'000, 'v')));
+  const TimePoint began = cluster.now();
+  const BackupProgress made = CreateBackup(cluster, /*at=*/cluster.WalkOf(kKey).back());
+  EXPECT_GT(cluster.now() - began, std::chrono::minutes(4));
+  EXPECT_THAT(made.gaps, IsEmpty());
+  EXPECT_EQ(made.objects, 1u);
 }
 
 TEST(Backup, PrefersAFullOwnerThatHasAllWritesToOneThatHasMissedSome) {
