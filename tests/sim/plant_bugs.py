@@ -26,6 +26,7 @@ class Edit:
 class Bug:
     name: str
     found_by: str
+    seed: int = 0
     edits: list[Edit] = field(default_factory=list)
 
 
@@ -37,6 +38,8 @@ def read_table(table: str) -> list[Bug]:
         if word == "bug":
             name, _, found_by = rest.partition(", found by ")
             bugs.append(Bug(name, found_by))
+        elif word == "seed":
+            bugs[-1].seed = int(rest)
         elif word == "in":
             file = rest
         elif word == "-":
@@ -47,8 +50,19 @@ def read_table(table: str) -> list[Bug]:
         elif word == "+":
             bugs[-1].edits[-1].new.append(rest)
         elif word not in ("", "#"):
-            raise ValueError(f"{TABLE}:{number}: a line begins with `bug`, `in`, `-`, `+` or `#`")
+            raise ValueError(f"{TABLE}:{number}: a line begins with `bug`, `seed`, `in`, `-`, `+` or `#`")
     return bugs
+
+
+def check_tests_plant(bugs: list[Bug]) -> None:
+    """A bug that is left to a file of tests, or to a folder of them, must be named there."""
+    for bug in bugs:
+        if bug.found_by.startswith("seeds"):
+            continue
+        place = Path(bug.found_by)
+        tests = [place] if place.is_file() else place.rglob("*.cc")
+        if not any(f'"{bug.name}"' in test.read_text() for test in tests):
+            raise ValueError(f"{TABLE}: {bug.name}: no test in {bug.found_by} plants this bug")
 
 
 def plant(bug: str, edit: Edit, source: str) -> str:
@@ -75,7 +89,7 @@ def plant_all(bugs: list[Bug], sources: dict[str, str]) -> dict[str, str]:
 
 
 def list_of(bugs: list[Bug]) -> str:
-    rows = "".join(f'    {{"{bug.name}", "{bug.found_by}"}},\n' for bug in bugs)
+    rows = "".join(f'    {{"{bug.name}", "{bug.found_by}", {bug.seed}}},\n' for bug in bugs)
     return f"""#include "tests/sim/planted_bug.h"
 
 namespace dynamo::sim {{
@@ -89,6 +103,7 @@ std::vector<PlantedBug> PlantedBugs() {{
 
 def main(directory: str, *names: str) -> None:
     bugs = read_table(Path(TABLE).read_text())
+    check_tests_plant(bugs)
     files = plant_all(bugs, {name: Path(name).read_text() for name in names})
     files["planted_bugs.cc"] = list_of(bugs)
     for name, text in files.items():

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import tempfile
 import unittest
+from pathlib import Path
 
-from plant_bugs import plant_all, read_table
+from plant_bugs import Bug, check_tests_plant, plant_all, read_table
 
 TABLE = """
 # Ignores the lock.
 bug unlocked, found by seeds
+seed 17
 in put.cc
 - Lock(key,
 -   owner);
@@ -37,6 +40,18 @@ class PlantBugs(unittest.TestCase):
     def test_rejects_an_unknown_source_and_an_unknown_line(self) -> None:
         self.assert_rejected("put.cc is no source", {"get.cc": ""})
         self.assert_rejected("planted_bugs.txt:1: ", {}, "Ignores the lock.")
+
+    def test_reads_the_seed_that_has_found_a_bug(self) -> None:
+        self.assertEqual(read_table(TABLE)[0].seed, 17)
+
+    def test_rejects_a_bug_that_its_tests_do_not_name(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            test = Path(folder, "put_test.cc")
+            test.write_text('EXPECT_FALSE(Holds("unlocked"));')
+            for place in (str(test), folder):
+                check_tests_plant([Bug("unlocked", place)])
+                with self.assertRaisesRegex(ValueError, "locked: no test in"):
+                    check_tests_plant([Bug("locked", place)])
 
 
 if __name__ == "__main__":

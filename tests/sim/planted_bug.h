@@ -2,6 +2,7 @@
 // them. Only the library dynamo_service_bugs has them.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 #include <vector>
 
@@ -11,6 +12,7 @@ namespace dynamo::sim {
 
 struct PlantedBug {
   std::string_view name, found_by;
+  uint64_t seed = 0;  // One that has found it; 0: none is noted.
 };
 
 // Each library of the service has its own definition.

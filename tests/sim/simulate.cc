@@ -63,8 +63,7 @@ int RunRange(const Options& options) {
     std::ofstream(options.summary) << ToJson(totals, options.command, options.seeds.first, options.seeds.last,
                                              options.seeds.every, seconds);
   }
-  if (!options.replay.empty() || options.run.reduction.storm || options.run.reduction.sites)
-    return totals.violated + totals.died == 0 ? 0 : 1;
+  if (!options.replay.empty()) return totals.violated + totals.died == 0 ? 0 : 1;
   const std::vector<std::string> shortcomings = totals.Shortcomings();
   for (const std::string& line : shortcomings) std::printf("NO PROOF: %s\n", line.c_str());
   return shortcomings.empty() ? 0 : 1;
@@ -112,7 +111,7 @@ int main(int argc, char** argv) {
   app.add_option("--plant", options.plant,
                  "A planted bug: in a simulated port, or in the service (simulate_bugs only)");
   app.add_flag("--expect-violation", options.expect_violation, "Succeed if, and as soon as, a property is violated");
-  app.add_flag("--bug-table", options.bug_table, "Find and shrink every planted bug (simulate_bugs only)");
+  app.add_flag("--bug-table", options.bug_table, "Find every planted bug (simulate_bugs only)");
   CLI11_PARSE(app, argc, argv);
   for (int i = 0; i < argc; ++i) options.command += (i > 0 ? " " : "") + std::string(i > 0 ? argv[i] : "simulate");
   if (app.count("--seeds") > 0 && app.count("--every") == 0) seeds.every = 1;

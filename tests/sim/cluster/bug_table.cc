@@ -6,41 +6,47 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <vector>
-
-#include "tests/sim/cluster/shrink.h"
 
 namespace dynamo::sim {
 namespace {
 
 constexpr uint64_t kSeedsMax = 500;
-constexpr int kShrinkRuns = 60;
 
 struct BugRow {
   std::string_view name;
   Plant plant;
   std::string_view found_by;  // "seeds", and what they have.
+  uint64_t noted_seed = 0;
 };
 
 std::vector<BugRow> BugRows() {
   std::vector<BugRow> rows;
   for (const PlantedBug& bug : PlantedBugs()) {
-    if (bug.found_by.starts_with("seeds")) rows.push_back({bug.name, {bug.name, PortBug::kNone}, bug.found_by});
+    if (bug.found_by.starts_with("seeds"))
+      rows.push_back({bug.name, {bug.name, PortBug::kNone}, bug.found_by, bug.seed});
   }
   for (const PortBugName& bug : kPortBugs) rows.push_back({bug.name, {kNoBug, bug.bug}, "seeds"});
   return rows;
 }
 
-// The seed fails with the bug and passes without it.
-bool Shows(uint64_t seed, RunOptions options) {
-  if (RunSeed(seed, options).violations.empty()) return false;
+struct Finding {
+  uint64_t seed = 0;
+  std::string property;
+};
+
+// nullopt unless the seed fails with the bug and passes without it.
+std::optional<Finding> TrySeed(uint64_t seed, RunOptions options) {
+  const RunResult planted = RunSeed(seed, options);
+  if (planted.violations.empty()) return std::nullopt;
   options.plant = {};
-  return RunSeed(seed, options).violations.empty();
+  if (!RunSeed(seed, options).violations.empty()) return std::nullopt;
+  return Finding{seed, planted.violations.front().property};
 }
 
-// Returns whether the bug was found.
-bool PrintBugRow(const BugRow& row) {
+RunOptions OptionsOfRow(const BugRow& row) {
   RunOptions options;
   options.plant = row.plant;
   const auto says = [&row](std::string_view words) { return row.found_by.find(words) != std::string_view::npos; };
@@ -53,19 +59,22 @@ bool PrintBugRow(const BugRow& row) {
   options.reduction.log_always = says("with the log");
   options.reduction.no_log = !options.reduction.log_always;
   options.reduction.tables = says("with tables") || options.reduction.log_always;
-  for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
-    if (!Shows(seed, options)) continue;
-    const auto shrunk = Shrink(seed, options, options.reduction.storm || options.reduction.sites ? 0 : kShrinkRuns);
-    if (!shrunk) break;
-    std::printf("%-28s %5llu  %-8s %6zu  (%zu faults, %zu operations)\n", row.name.data(),
-                static_cast<unsigned long long>(seed), shrunk->result.violations[0].property.c_str(), shrunk->length(),
-                shrunk->faults, shrunk->operations);
-    std::fflush(stdout);
-    return true;
+  return options;
+}
+
+// Returns whether the bug was found.
+bool PrintBugRow(const BugRow& row) {
+  const RunOptions options = OptionsOfRow(row);
+  std::optional<Finding> found;
+  if (row.noted_seed != 0) found = TrySeed(row.noted_seed, options);
+  for (uint64_t seed = 1; !found && seed <= kSeedsMax; ++seed) found = TrySeed(seed, options);
+  if (found) {
+    fmt::print("{:36} {:5}  {:8} {}\n", row.name, found->seed, found->property, options.reduction.ToString());
+  } else {
+    fmt::print("{:36} NOT FOUND in {} seeds\n", row.name, kSeedsMax);
   }
-  std::printf("%-28s NOT FOUND in %llu seeds\n", row.name.data(), static_cast<unsigned long long>(kSeedsMax));
   std::fflush(stdout);
-  return false;
+  return found.has_value();
 }
 
 }  // namespace
@@ -82,7 +91,7 @@ std::optional<Plant> FindPlantedBug(std::string_view name) {
 }
 
 bool PrintBugTable(int jobs) {
-  std::printf("%-28s %5s  %-8s %6s\n", "bug", "seeds", "property", "length");
+  fmt::print("{:36} {:>5}  {:8} {}\n", "bug", "seed", "property", "options");
   std::fflush(stdout);
   const std::vector<BugRow> rows = BugRows();
   std::vector<pid_t> children;

@@ -11,8 +11,8 @@ namespace dynamo::sim {
 // "none": no bug. nullopt: there is no bug of that name.
 std::optional<Plant> FindPlantedBug(std::string_view name);
 
-// Runs seeds with each bug until one violates a property, shrinks that seed and prints the bug, the seed, the
-// property and the shrunk length. Returns whether each bug was found within 500 seeds.
+// Runs seeds with each bug, the noted one first, until one violates a property. Prints the bug, the seed, the property,
+// and the options with which --shrink or --replay repeats it. Returns whether each bug was found within 500 seeds.
 bool PrintBugTable(int jobs);
 
 }  // namespace dynamo::sim

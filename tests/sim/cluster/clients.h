@@ -19,6 +19,7 @@ struct OperationCounts {
   uint64_t reads = 0, reads_failed = 0;
   uint64_t writes_ok = 0, writes_failed = 0, writes_unknown = 0;
   uint64_t total() const { return reads + reads_failed + writes_ok + writes_failed + writes_unknown; }
+  uint64_t successful() const { return reads + writes_ok; }
   void Add(const OperationCounts& other);
 };
 

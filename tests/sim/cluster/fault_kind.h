@@ -81,6 +81,7 @@ struct FaultCounts {
   std::array<uint64_t, kFaultKinds> fired{};
   uint64_t lost_batches = 0;  // Unsynced, in crashes.
   uint64_t changes_of_n = 0;  // Decided changes. Not a kind, since kinds are drawn by number.
+  uint64_t strikes = 0;       // The faults that storms and groups of sites cause themselves.
   uint64_t& operator[](FaultKind kind) { return fired[static_cast<size_t>(kind)]; }
   uint64_t operator[](FaultKind kind) const { return fired[static_cast<size_t>(kind)]; }
 };

@@ -57,6 +57,7 @@ FaultySites::FaultySites(uint64_t seed, const RunOptions& options)
   SimClusterConfig unused;
   say = Instrument(options, &world, &unused);
   result.seed = seed;
+  result.kind = RunKind::kSites;
 }
 
 Status FaultySites::Create(const std::function<void(const std::string&, Plan*)>& adjust) {
@@ -98,6 +99,7 @@ void FaultySites::StrikeSometimes() {
   const std::string one = AnyOf(names()), other = AnyOf(names());
   const uint64_t kind = rng.Below(8);
   if (say) say(fmt::format("fault {} of sites {} and {}", kind, one, other));
+  if (kind != 3 && kind != 4) ++result.faults.strikes;
   if (kind < 3) network.cuts.insert({one, other});
   if (kind < 2) network.cuts.insert({other, one});
   if (kind == 3 || kind == 4) network.cuts.clear();

@@ -36,8 +36,11 @@ struct RunOptions {
   std::function<void(const std::string&)> say;
 };
 
+enum class RunKind : uint8_t { kCluster, kStorm, kSites };
+
 struct RunResult {
   uint64_t seed = 0;
+  RunKind kind = RunKind::kCluster;
   Plan plan;
   // A violation of an invariant ends the run.
   std::vector<oracle::Violation> violations;
@@ -57,7 +60,8 @@ struct RunResult {
   std::vector<uint64_t> struck;
 };
 
-// A seed counts if it has 3 to 9 nodes, 2 minutes of faults, 200 operations and 10 a second, and 5 kinds of faults.
+// The seed of a cluster counts if it has 3 to 9 nodes, 2 minutes of faults, 200 operations and 10 a second, and 5 kinds
+// of faults. That of a storm or of sites needs a least number of successful calls and of faults.
 // Returns what is missing; empty: it counts.
 std::string WhyNotCounted(const RunResult& result);
 

@@ -89,6 +89,7 @@ class Storm {
     return all;
   }
   const CutCounts& cuts() const { return cuts_.counts(); }
+  uint64_t strikes() const { return strikes_; }
 
  private:
   void Strike() {
@@ -98,6 +99,7 @@ class Storm {
     const uint64_t kind = rng_.Below(10);
     if (say_) say_(fmt::format("fault {} of nodes {} and {}", kind, owners[0], owners[1]));
     if (kind < 6) cluster_->network().HealAll();
+    if (kind < 3 || kind == 6 || kind == 7) ++strikes_;
     switch (kind) {
       case 0: return Cut(owners[0], owners[1]);
       case 1:
@@ -175,6 +177,7 @@ class Storm {
   TableCuts cuts_;
   Clients clients_;
   Administrators administrators_;
+  uint64_t strikes_ = 0;  // Cuts, restarts and pauses.
 };
 
 }  // namespace
@@ -183,6 +186,7 @@ RunResult RunStorm(uint64_t seed, const RunOptions& options) {
   SimWorld world(seed);
   RunResult result;
   result.seed = seed;
+  result.kind = RunKind::kStorm;
   result.plan = DrawStorm(world.MakeRng("plan"));
   result.plan.consistent.tables = options.reduction.tables;
   if (options.reduction.tables) result.plan.consistent.clients = 1;
@@ -195,6 +199,7 @@ RunResult RunStorm(uint64_t seed, const RunOptions& options) {
   result.violations = storm.Run();
   result.operations = storm.counts();
   result.cuts = storm.cuts();
+  result.faults.strikes = storm.strikes();
   CountEvents(cluster, &result);
   return result;
 }

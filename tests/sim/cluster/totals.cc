@@ -19,6 +19,7 @@ void Sum(FaultCounts& sum, const FaultCounts& add) {
   for (size_t i = 0; i < sum.fired.size(); ++i) sum.fired[i] += add.fired[i];
   sum.lost_batches += add.lost_batches;
   sum.changes_of_n += add.changes_of_n;
+  sum.strikes += add.strikes;
 }
 
 void Sum(NetworkCounts& sum, const NetworkCounts& add) {
@@ -52,7 +53,8 @@ std::string Faults(const FaultCounts& faults) {
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     text += fmt::format("{} {}, ", Name(static_cast<FaultKind>(kind)), faults.fired[static_cast<size_t>(kind)]);
   }
-  return text + fmt::format("unsynced batches lost {}, changes of N {}", faults.lost_batches, faults.changes_of_n);
+  return text + fmt::format("unsynced batches lost {}, changes of N {}, strikes {}", faults.lost_batches,
+                            faults.changes_of_n, faults.strikes);
 }
 
 }  // namespace
@@ -69,6 +71,7 @@ void Totals::Add(const RunResult& result) {
   keys += result.keys;
   keys_repaired_by_reads += result.keys_repaired_by_reads;
   converged_max_us = std::max<int64_t>(converged_max_us, result.converged.count());
+  cluster_seeds += result.kind == RunKind::kCluster ? 1 : 0;
   ring_seeds += result.plan.chaos.ChangesRing() ? 1 : 0;
   ring_max_us = std::max<int64_t>(ring_max_us, result.ring_rested.count());
   operations.Add(result.operations);
@@ -89,6 +92,7 @@ void Totals::Add(const Totals& other) {
   keys += other.keys;
   keys_repaired_by_reads += other.keys_repaired_by_reads;
   converged_max_us = std::max(converged_max_us, other.converged_max_us);
+  cluster_seeds += other.cluster_seeds;
   ring_seeds += other.ring_seeds;
   ring_max_us = std::max(ring_max_us, other.ring_max_us);
   operations.Add(other.operations);
@@ -128,6 +132,7 @@ std::vector<std::string> Totals::Shortcomings() const {
   if (seeds < kSeedsForAllKinds) return found;
   if (cuts.logs > 0 && (cuts.pins == 0 || cuts.times_with_right_clocks == 0))
     found.emplace_back("no pin, or no time with right clocks, was judged");
+  if (cluster_seeds < kSeedsForAllKinds) return found;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const auto named = static_cast<FaultKind>(kind);
     if (faults[named] == 0) found.push_back(fmt::format("the fault {} never fired", Name(named)));

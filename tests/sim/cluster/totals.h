@@ -20,6 +20,7 @@ struct Totals {
   // Keys whose owners still differed after all hints were delivered, and which the final reads repaired.
   uint64_t keys = 0, keys_repaired_by_reads = 0;
   int64_t converged_max_us = 0;  // Longest time from Heal until all owners were equal.
+  uint64_t cluster_seeds = 0;    // Seeds that may draw every kind of fault.
   uint64_t ring_seeds = 0;       // Seeds in which the ring changes.
   int64_t ring_max_us = 0;       // Longest time from Heal until the ring was at rest.
   OperationCounts operations;

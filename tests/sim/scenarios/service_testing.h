@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/core/topology/topology_change.h"
@@ -32,6 +33,16 @@ inline SimClusterConfig WithoutAntiEntropy(SimClusterConfig config = {}) {
   config.service.anti_entropy_interval = Duration(0);
   return config;
 }
+
+// For a fixture whose tests run once without a bug, and once with each bug that they must find.
+class WithPlantedBug : public testing::WithParamInterface<std::string_view> {
+ protected:
+  static SimClusterConfig Planted(SimClusterConfig config) {
+    config.planted = GetParam();
+    return config;
+  }
+  static bool IsWithoutBug() { return GetParam() == kNoBug; }
+};
 
 inline Shard& ShardOf(TestCluster& cluster, size_t node, ShardIndex index = 0) {
   return cluster.node(node).service().shard(index);

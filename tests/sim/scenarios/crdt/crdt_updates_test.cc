@@ -88,14 +88,15 @@ TEST_F(DataUpdates, WaitUntilANewReapGenerationIsInEffect) {
   }
 }
 
-class DataUpdatesDuringAChange : public DataUpdates {
+class DataUpdatesDuringAChange : public DataUpdates, public WithPlantedBug {
  protected:
-  DataUpdatesDuringAChange() : DataUpdates(WithoutTransfers(/*members=*/3, /*spares=*/1)) {}
+  DataUpdatesDuringAChange() : DataUpdates(Planted(WithoutTransfers(/*members=*/3, /*spares=*/1))) {}
 };
+INSTANTIATE_TEST_SUITE_P(Planted, DataUpdatesDuringAChange, testing::Values(kNoBug, "change-begun-by-fallback"));
 
 // Once the partition has moved, the coordinator is the fallback of an owner that is down. It has no value that the next
 // increment could build on.
-TEST_F(DataUpdatesDuringAChange, GoOnAtAnOwnerIfThePartitionMovesWhileTheyWait) {
+TEST_P(DataUpdatesDuringAChange, GoOnAtAnOwnerIfThePartitionMovesWhileTheyWait) {
   const Topology after = AllTakenOver(After(*cluster_.NewestTopology(), cluster_.Joining({3})));
   ObjectKey key{"counters", "b", ""};
   const auto former_owner = [&] { return WalkRing(after, Placed(key)->partition, 3).fallbacks.at(0); };
@@ -111,12 +112,13 @@ TEST_F(DataUpdatesDuringAChange, GoOnAtAnOwnerIfThePartitionMovesWhileTheyWait) 
   for (const auto& increment : increments) Must(**increment);
   cluster_.StartAll();
   ASSERT_TRUE(cluster_.AwaitDelivered());
-  for (const size_t owner : {1, 2, 3}) {
-    EXPECT_EQ(ValueOf(Must(DecodeState(*cluster_.StoredAt(owner, key)))).counter, 3) << owner;
-  }
+  std::vector<int64_t> counters;
+  for (const size_t owner : {1, 2, 3})
+    counters.push_back(ValueOf(Must(DecodeState(*cluster_.StoredAt(owner, key)))).counter);
+  EXPECT_EQ(counters == std::vector<int64_t>(3, 3), IsWithoutBug()) << testing::PrintToString(counters);
 }
 
-class DataUpdatesWithoutHints : public DataUpdates {
+class DataUpdatesWithoutHints : public DataUpdates, public WithPlantedBug {
  protected:
   static SimClusterConfig WithoutHints() {
     SimClusterConfig config;
@@ -124,11 +126,12 @@ class DataUpdatesWithoutHints : public DataUpdates {
     config.service.anti_entropy_interval = Duration(0);
     return config;
   }
-  DataUpdatesWithoutHints() : DataUpdates(WithoutHints()) {}
+  DataUpdatesWithoutHints() : DataUpdates(Planted(WithoutHints())) {}
 };
+INSTANTIATE_TEST_SUITE_P(Planted, DataUpdatesWithoutHints, testing::Values(kNoBug, "delete-without-reading"));
 
 // One owner was away.
-TEST_F(DataUpdatesWithoutHints, CoverWhatAReadFindsAlthoughTheCoordinatorLacksIt) {
+TEST_P(DataUpdatesWithoutHints, CoverWhatAReadFindsAlthoughTheCoordinatorLacksIt) {
   const ObjectKey visits{"counters", "b", "visits"}, read{"counters", "b", "read"};
   const ObjectKey cart{"sets", "b", "cart"}, tags{"sets", "b", "tags"};
   cluster_.Crash({2});
@@ -141,8 +144,8 @@ TEST_F(DataUpdatesWithoutHints, CoverWhatAReadFindsAlthoughTheCoordinatorLacksIt
   Update(2, visits, Deletion(CrdtType::kCounter));
   Update(2, tags, Deletion(CrdtType::kSet));
   EXPECT_EQ(Update(0, cart, OfSet({"tea"}))->elements, (std::vector<Bytes>{"eggs", "tea"}));
-  EXPECT_EQ(Update(0, visits, OfCounter(1))->counter, 1);
-  EXPECT_EQ(Update(0, tags, OfSet({"new"}))->elements, std::vector<Bytes>{"new"});
+  EXPECT_EQ(Update(0, visits, OfCounter(1))->counter == 1, IsWithoutBug());
+  EXPECT_EQ(Update(0, tags, OfSet({"new"}))->elements == std::vector<Bytes>{"new"}, IsWithoutBug());
 }
 
 TEST_F(DataUpdates, ReadsOfALargeSetWaitForRoom) {
@@ -163,7 +166,7 @@ TEST_F(DataUpdates, ReadsOfALargeSetWaitForRoom) {
   for (const auto& read : reads) EXPECT_TRUE(Must(**read).value);
 }
 
-class DataUpdatesOfASlowDisk : public DataUpdates {
+class DataUpdatesOfASlowDisk : public DataUpdates, public WithPlantedBug {
  protected:
   static constexpr Duration kRead = 1ms;
   static SimClusterConfig Slow() {
@@ -172,10 +175,11 @@ class DataUpdatesOfASlowDisk : public DataUpdates {
     config.disk.memory_misses = 1;
     return config;
   }
-  DataUpdatesOfASlowDisk() : DataUpdates(Slow()) {}
+  DataUpdatesOfASlowDisk() : DataUpdates(Planted(Slow())) {}
 };
+INSTANTIATE_TEST_SUITE_P(Planted, DataUpdatesOfASlowDisk, testing::Values(kNoBug, "repetition-reads-elements"));
 
-TEST_F(DataUpdatesOfASlowDisk, ReadNoElementsIfTheyAreRepeated) {
+TEST_P(DataUpdatesOfASlowDisk, ReadNoElementsIfTheyAreRepeated) {
   std::vector<Bytes> elements;
   for (int i = 0; i < 50; ++i) elements.push_back(std::to_string(i) + Bytes(100, '.'));
   const auto merge = [&](const Bytes& operation) {
@@ -186,7 +190,7 @@ TEST_F(DataUpdatesOfASlowDisk, ReadNoElementsIfTheyAreRepeated) {
   Update(0, kSet, OfSet(elements));
   const Bytes again = AdditionOf(elements);
   EXPECT_GT(merge(again), 50 * kRead);
-  EXPECT_LT(merge(again), 5 * kRead);
+  EXPECT_EQ(merge(again) < 5 * kRead, IsWithoutBug());
 }
 
 }  // namespace

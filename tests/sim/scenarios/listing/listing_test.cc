@@ -187,11 +187,18 @@ TEST(Listing, AsksOwnersWhoseNamesAreComplete) {
   for (size_t node = 0; node < 3; ++node) EXPECT_EQ(KeysThrough(cluster, node), keys);
 }
 
-TEST(Listing, IsRefusedWhileNoOwnerHasAllNames) {
-  TestCluster cluster(CollectsSlowly(1));
+Error ErrorWhileNoOwnerHasAllNames(std::string_view bug) {
+  SimClusterConfig config = CollectsSlowly(1);
+  config.planted = bug;
+  TestCluster cluster(config);
   PutNumberedKeys(cluster, 40);
-  ASSERT_NO_FATAL_FAILURE(StartWithoutNames(cluster, 0));
-  const Error error = ErrorThrough(cluster, 0);
+  StartWithoutNames(cluster, 0);
+  return ErrorThrough(cluster, 0);
+}
+
+TEST(Listing, IsRefusedWhileNoOwnerHasAllNames) {
+  EXPECT_EQ(ErrorWhileNoOwnerHasAllNames("refused-names-are-none").message, "listed");
+  const Error error = ErrorWhileNoOwnerHasAllNames(kNoBug);
   EXPECT_EQ(error.code, Errc::kUnavailable);
   EXPECT_THAT(error.message, HasSubstr("of 16 partitions are still being collected"));
 }

@@ -94,7 +94,13 @@ TEST(ReadsOfOneCopy, WaitForItsOwnerUntilTheDeadline) {
   EXPECT_THAT(cluster.Read(walk[2], kKey), ElementsAre("value"));
 }
 
-TEST_F(MemoryReads, FindNothingOnceTheObjectIsRemoved) {
+class MemoryReadsBesideAWriter : public MemoryReads, public WithPlantedBug {
+ protected:
+  MemoryReadsBesideAWriter() : MemoryReads(Planted(Config())) {}
+};
+INSTANTIATE_TEST_SUITE_P(Planted, MemoryReadsBesideAWriter, testing::Values(kNoBug, "cache-filled-beside-writer"));
+
+TEST_P(MemoryReadsBesideAWriter, FindNothingOnceTheObjectIsRemoved) {
   const ReadObject object{Placed(), *cluster_.StoredAt(0, kKey)};
   const auto removed = cluster_.Begin(ShardAt(0).store.RemoveAll({object}, [](const PlacedKey&) { return true; }));
   cluster_.RunUntil([&] {
@@ -102,7 +108,7 @@ TEST_F(MemoryReads, FindNothingOnceTheObjectIsRemoved) {
     return removed->has_value();
   });
   EXPECT_EQ(**removed, std::vector{Removal::kRemoved});
-  EXPECT_THAT(Must(*ShardAt(0).replica.TryRead(*Placed())), IsEmpty());
+  EXPECT_EQ(Must(*ShardAt(0).replica.TryRead(*Placed())).empty(), IsWithoutBug());
 }
 
 TEST_F(MemoryReads, AnswerTheDigestChecksOfEarlierReleases) {
@@ -230,7 +236,7 @@ TEST(DiskReads, OneReadOfAnOutdatedTombstoneRepairsIt) {
   EXPECT_THAT(Stored(cluster, 2, kKey), ElementsAre("new"));
 }
 
-class MemoryReadsOfABadDisk : public MemoryReads {
+class MemoryReadsOfABadDisk : public MemoryReads, public WithPlantedBug {
  protected:
   static SimClusterConfig Scanned() {
     SimClusterConfig config;
@@ -238,13 +244,15 @@ class MemoryReadsOfABadDisk : public MemoryReads {
     config.service.anti_entropy_rescan = 5s;
     return config;
   }
-  MemoryReadsOfABadDisk() : MemoryReads(Scanned()) {}
+  MemoryReadsOfABadDisk() : MemoryReads(Planted(Scanned())) {}
 };
+INSTANTIATE_TEST_SUITE_P(Planted, MemoryReadsOfABadDisk, testing::Values(kNoBug, "repair-trusts-memory"));
 
-TEST_F(MemoryReadsOfABadDisk, DoNotHideDamageFromRepair) {
+TEST_P(MemoryReadsOfABadDisk, DoNotHideDamageFromRepair) {
   ASSERT_TRUE(cluster_.node(0).disk().SpoilOne());
   EXPECT_THAT(cluster_.Read(0, kKey), ElementsAre("value"));
-  EXPECT_TRUE(cluster_.RunUntil([&] { return DecodeObject(*cluster_.StoredAt(0, kKey)).has_value(); }));
+  const auto is_repaired = [&] { return DecodeObject(*cluster_.StoredAt(0, kKey)).has_value(); };
+  EXPECT_EQ(cluster_.RunUntil(is_repaired), IsWithoutBug());
 }
 
 TEST(DiskReads, OfALostLargeObjectRepairItAtAnOwnerAndElsewhere) {
