@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Stages with time limits, for .ci/run and .ci/slow. A limit catches a hang: it is at least twice the stage's time on two cores.
+# Stages with time limits, for .ci/run. A limit catches a hang: it is at least twice the stage's time on two cores.
 summary=()
 failed=0
 

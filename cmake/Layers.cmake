@@ -50,11 +50,11 @@ endfunction()
 # --- tests ---------------------------------------------------------------------
 #
 # `tests/run LAYER` builds the target test_LAYER and runs the ctest tests with the label LAYER. With a sanitizer all layers
-# are combined into `asan` or `tsan`, except that of the simulator, `asan-sim`. Tests with the label `soak` run only with
-# `tests/run --long`. tests/run also sets the timeouts.
+# are combined into `asan` or `tsan`, except that of the simulator, `asan-sim`. Tests with the label `soak`, and those
+# that are LONG, run only with `tests/run --long`. tests/run also sets the timeouts.
 
-foreach(layer IN ITEMS lint unit contract smoke searches scenarios cluster sim-short tidy checker sim races chaos bench compat
-                       console fresh package upgrade kubernetes tidy-all asan asan-sim fuzz tsan soak)
+foreach(layer IN ITEMS lint unit contract smoke searches scenarios cluster released sim-short tidy checker sim races chaos bench
+                       compat console fresh package upgrade kubernetes tidy-all asan asan-sim fuzz tsan soak)
   add_custom_target(test_${layer})
 endforeach()
 
@@ -72,13 +72,30 @@ function(dynamo_test_layer variable layer)
   set(${variable} ${layer} PARENT_SCOPE)
 endfunction()
 
-# dynamo_program_test(<name> <layer> COMMAND <command>... [NEEDS <targets>...] [PROPERTIES <ctest properties>...]):
-# adds a test that runs a command.
+# The tests that read the manual, from the tree or from a node. They have the label `manual`: .ci/release repeats only them
+# for a commit that changes nothing else.
+set(DYNAMO_MANUAL_READERS api_test console kubernetes_manual manifests manual_commands manual_metrics manual_settings node_test upgrade)
+
+# dynamo_test_labels(<variable> <name> <label>): sets the variable to all labels of a test or test program.
+function(dynamo_test_labels variable name label)
+  if(name IN_LIST DYNAMO_MANUAL_READERS)
+    list(APPEND label manual)
+  endif()
+  set(${variable} "${label}" PARENT_SCOPE)
+endfunction()
+
+# dynamo_program_test(<name> <layer> [LONG] COMMAND <command>... [NEEDS <targets>...] [PROPERTIES <ctest properties>...]):
+# adds a test that runs a command. ctest knows a LONG test only with `-C long`.
 function(dynamo_program_test name layer)
-  cmake_parse_arguments(TEST "" "" "COMMAND;NEEDS;PROPERTIES" ${ARGN})
+  cmake_parse_arguments(TEST "LONG" "" "COMMAND;NEEDS;PROPERTIES" ${ARGN})
   dynamo_test_layer(label ${layer})
-  add_test(NAME ${name} COMMAND ${TEST_COMMAND})
-  set_tests_properties(${name} PROPERTIES LABELS ${label} ${TEST_PROPERTIES})
+  dynamo_test_labels(labels ${name} ${label})
+  set(only)
+  if(TEST_LONG)
+    set(only CONFIGURATIONS long)
+  endif()
+  add_test(NAME ${name} ${only} COMMAND ${TEST_COMMAND})
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" ${TEST_PROPERTIES})
   if(TEST_NEEDS)
     add_dependencies(test_${label} ${TEST_NEEDS})
   endif()
@@ -110,6 +127,7 @@ function(dynamo_register_tests name layer)
     set(REGISTER_SHARDS 4)
   endif()
   dynamo_test_layer(label ${layer})
+  dynamo_test_labels(labels ${name} ${label})
   add_dependencies(test_${label} ${name})
   if(NOT layer STREQUAL "searches")
     target_compile_options(${name} PRIVATE -O0)
@@ -117,7 +135,7 @@ function(dynamo_register_tests name layer)
   math(EXPR last "${REGISTER_SHARDS} - 1")
   foreach(share RANGE ${last})
     add_test(NAME ${name}_${share} COMMAND ${name} --gtest_brief=1)
-    set_tests_properties(${name}_${share} PROPERTIES LABELS "${label}" ${REGISTER_PROPERTIES}
+    set_tests_properties(${name}_${share} PROPERTIES LABELS "${labels}" ${REGISTER_PROPERTIES}
       ENVIRONMENT "GTEST_TOTAL_SHARDS=${REGISTER_SHARDS};GTEST_SHARD_INDEX=${share}")
   endforeach()
 endfunction()

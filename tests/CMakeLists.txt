@@ -2,8 +2,8 @@ find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED CONFIG)
 include(GoogleTest)
 
-# dynamo_script_test(<name> <layer> <script> <arguments>...): adds a test that starts real nodes, and so runs alone. The
-# script's first argument is the directory of the programs.
+# dynamo_script_test(<name> <layer> <script> <arguments>... [LONG]): adds a test that starts real nodes, and so runs alone.
+# The script's first argument is the directory of the programs.
 function(dynamo_script_test name layer script)
   dynamo_program_test(${name} ${layer} NEEDS programs PROPERTIES RUN_SERIAL ON
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}" "${PROJECT_BINARY_DIR}/bin" ${ARGN})
@@ -23,10 +23,13 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   add_subdirectory(bench)
   add_subdirectory(chaos)
   # Layers whose tests are scripts.
-  foreach(layer IN ITEMS compat fresh package kubernetes)
+  foreach(layer IN ITEMS compat fresh package)
     dynamo_script_test(${layer} ${layer} ${layer}/run)
   endforeach()
+  dynamo_script_test(kubernetes_manual kubernetes kubernetes/run --manual)
+  dynamo_script_test(kubernetes kubernetes kubernetes/run --no-manual)
   dynamo_script_test(upgrade upgrade compat/upgrade)
+  dynamo_script_test(released released released/check.py)
   foreach(layer IN ITEMS compat fresh package kubernetes upgrade)
     add_dependencies(test_${layer} dynamo-load)
   endforeach()
@@ -35,12 +38,19 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   endforeach()
   dynamo_script_test(memory_storm cluster compat/memory_storm.py --budget-mib 256 --seconds 60)
   foreach(mib IN ITEMS 256 1024)
-    dynamo_script_test(memory_storm_${mib} chaos compat/memory_storm.py --budget-mib ${mib} --seconds 600)
+    dynamo_script_test(memory_storm_${mib} chaos compat/memory_storm.py --budget-mib ${mib} --seconds 120)
+    dynamo_script_test(memory_storm_${mib}_long chaos compat/memory_storm.py --budget-mib ${mib} --seconds 600 LONG)
   endforeach()
   foreach(test IN ITEMS dynamodb_races redis_memory consistent_conditions)
     dynamo_script_test(${test} races compat/${test}.py)
   endforeach()
   dynamo_script_test(large_sets races bench/large_sets.py)
+  # The manual says what the programs do.
+  dynamo_program_test(manual_commands compat NEEDS programs PROPERTIES RUN_SERIAL ON
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/commands.py" "${PROJECT_BINARY_DIR}")
+  dynamo_program_test(manual_settings contract NEEDS dynamo-node
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/settings.py" "${PROJECT_BINARY_DIR}/bin/dynamo-node" --check)
+  dynamo_program_test(manual_metrics contract COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/metrics.py" --check)
   foreach(test IN ITEMS redis_import redis_beside_clients redis_cluster dynamodb_model dynamodb_differential dynamodb_import
                         dynamodb_kinesis dynamodb_recovery dynamodb_replicas)
     dynamo_script_test(${test} compat compat/${test}.py)
@@ -48,12 +58,6 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   dynamo_script_test(redis_differential_consistent compat compat/redis_differential.py --consistent --commands 4000)
   dynamo_script_test(console console console/run "${PROJECT_BINARY_DIR}/console")
   dynamo_program_test(kubectl_dynamo unit COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/package/kubectl_dynamo_test.py")
-  dynamo_program_test(backups_in_s3 compat NEEDS contract_test
+  dynamo_program_test(backups_in_s3 compat NEEDS contract_test PROPERTIES RUN_SERIAL ON
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/s3" $<TARGET_FILE:contract_test>)
-  # The manual says what the programs do.
-  dynamo_program_test(manual_commands compat NEEDS programs PROPERTIES RUN_SERIAL ON
-    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/commands.py" "${PROJECT_BINARY_DIR}")
-  dynamo_program_test(manual_settings contract NEEDS dynamo-node
-    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/settings.py" "${PROJECT_BINARY_DIR}/bin/dynamo-node" --check)
-  dynamo_program_test(manual_metrics contract COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/metrics.py" --check)
 endif()

@@ -11,9 +11,9 @@ dynamo_program_test(storage_bench_runs bench NEEDS storage_bench COMMAND storage
 add_executable(relay relay.cc)
 set_target_properties(relay PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 
-dynamo_program_test(training_runs bench NEEDS programs
+dynamo_program_test(training_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/training.py" "${PROJECT_BINARY_DIR}/bin" --keys 500)
-dynamo_program_test(bench_routes_by_ring bench NEEDS programs
+dynamo_program_test(bench_routes_by_ring bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/routing_test.py" "${PROJECT_BINARY_DIR}/bin")
-dynamo_program_test(backup_log_runs bench NEEDS programs
+dynamo_program_test(backup_log_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/backup_log.py" "${PROJECT_BINARY_DIR}/bin" --short)

@@ -26,7 +26,9 @@ add_dependencies(dynamo-chaos dynamo-node chaos-packets skewed-clock)
 dynamo_program_test(chaos_short cluster NEEDS dynamo-chaos PROPERTIES RUN_SERIAL ON
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --form smoke)
 dynamo_program_test(chaos chaos NEEDS dynamo-chaos PROPERTIES RUN_SERIAL ON
-  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin")
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --seconds 180)
+dynamo_program_test(chaos_long chaos LONG PROPERTIES RUN_SERIAL ON
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --form long)
 dynamo_program_test(chaos_linearizable chaos PROPERTIES RUN_SERIAL ON
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/linearizable/run" "${PROJECT_BINARY_DIR}/bin" --seconds 60)
 dynamo_program_test(chaos_bank chaos PROPERTIES RUN_SERIAL ON
@@ -37,5 +39,5 @@ dynamo_program_test(chaos_sites chaos NEEDS dynamoctl PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/sites/chaos.py" "${PROJECT_BINARY_DIR}/bin" --seconds 45)
 dynamo_program_test(chaos_global_tables chaos NEEDS dynamoctl PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/sites/tables.py" "${PROJECT_BINARY_DIR}/bin" --seconds 90)
-dynamo_program_test(guards_of_sites chaos NEEDS dynamoctl
+dynamo_program_test(guards_of_sites chaos NEEDS dynamoctl PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/sites/guards.py" "${PROJECT_BINARY_DIR}/bin")

@@ -21,7 +21,7 @@ import scaling
 from kubernetes import HERE, Failed, Kubernetes, run, wait_for
 
 FORM = os.environ.get("DYNAMO_TEST_FORM", "normal")
-SECONDS = {"smoke": 120, "normal": 480, "long": 3600}[FORM]
+SECONDS = {"smoke": 120, "normal": 180, "long": 3600}[FORM]
 SEED = int(os.environ.get("DYNAMO_TEST_SEED", 20071014))
 KUBE_NODES = ("n1", "n2", "n3")
 HEAL_SECONDS = 600

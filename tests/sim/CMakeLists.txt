@@ -101,38 +101,48 @@ if(NOT DYNAMO_SANITIZE)
   add_subdirectory(membership)
 endif()
 
-# 2,000 seeds, every fiftieth of them under sanitizers, 50,000 in the soak form (DYNAMO_TEST_FORM).
-dynamo_program_test(sim_seeds sim NEEDS simulate PROPERTIES PROCESSORS 2
-  COMMAND simulate --jobs 2 --summary "${CMAKE_CURRENT_BINARY_DIR}/seeds.json")
-dynamo_program_test(sim_seeds_other_paths sim PROPERTIES PROCESSORS 2 COMMAND simulate --jobs 2 --only quick=other)
-
-# Bucket types get another N as well, while members come and go and all else fails.
-set(every 1)
-set(every_with_sites 1)
-if(DYNAMO_SANITIZE)
-  set(every 100)
-  set(every_with_sites 200)
-endif()
-dynamo_program_test(sim_seeds_n sim PROPERTIES PROCESSORS 2
-  COMMAND simulate --seeds 1..150 --every ${every} --jobs 2 --only ring=always --only n=changes)
-dynamo_program_test(sim_storms sim PROPERTIES PROCESSORS 2
-  COMMAND simulate --seeds 1..1000 --every ${every} --jobs 2 --only consistent=storm)
-dynamo_program_test(sim_storms_tables sim PROPERTIES PROCESSORS 2
-  COMMAND simulate --seeds 1..1000 --every ${every} --jobs 2 --only consistent=storm --only tables=always)
-dynamo_program_test(sim_seeds_tables sim PROPERTIES PROCESSORS 2
-  COMMAND simulate --seeds 1..300 --every ${every} --jobs 2 --only tables=always)
-
-dynamo_program_test(sim_seeds_sites sim PROPERTIES PROCESSORS 2
-  COMMAND simulate --seeds 1..2000 --every ${every_with_sites} --jobs 2 --only sites=several)
-dynamo_program_test(sim_seeds_replicas sim PROPERTIES PROCESSORS 2
-  COMMAND simulate --seeds 1..1000 --every ${every_with_sites} --jobs 2 --only sites=several --only tables=always)
-
 # What failed once does not fail again. And tests that cannot fail prove nothing: each
 # planted bug has to be found. Sanitizers would add nothing but time to either.
 if(NOT DYNAMO_SANITIZE)
   dynamo_program_test(sim_regressions sim COMMAND simulate --regressions "${CMAKE_CURRENT_SOURCE_DIR}/regressions")
-  dynamo_program_test(sim_finds_planted_bugs sim NEEDS simulate_bugs COMMAND simulate_bugs --bug-table --jobs 2)
+  dynamo_program_test(sim_finds_planted_bugs sim NEEDS simulate_bugs PROPERTIES PROCESSORS 2
+    COMMAND simulate_bugs --bug-table --jobs 2)
+endif()
 
+function(simulate_test name)
+  dynamo_program_test(${name} sim NEEDS simulate PROPERTIES PROCESSORS 2 COMMAND simulate --jobs 2 ${ARGN})
+endfunction()
+
+# seeds_test(<name> <count> <all> <every> <options>...): runs <count> seeds after the first 150, which are those of CI.
+# The long form adds the first <all> seeds. With sanitizers the test runs one in <every> of these instead.
+function(seeds_test name count all every)
+  if(DYNAMO_SANITIZE)
+    simulate_test(${name} --seeds 1..${all} --every ${every} ${ARGN})
+    return()
+  endif()
+  math(EXPR last "150 + ${count}")
+  simulate_test(${name} --seeds 151..${last} ${ARGN})
+  simulate_test(${name}_long --seeds 1..${all} ${ARGN} LONG)
+endfunction()
+
+# Without --seeds, DYNAMO_TEST_FORM chooses them: 50,000 in the long form, and 40 under sanitizers.
+set(summary --summary "${CMAKE_CURRENT_BINARY_DIR}/seeds.json")
+if(DYNAMO_SANITIZE)
+  simulate_test(sim_seeds ${summary})
+else()
+  simulate_test(sim_seeds --seeds 151..550)
+  simulate_test(sim_seeds_long ${summary} LONG)
+endif()
+simulate_test(sim_seeds_other_paths --only quick=other LONG)
+# Bucket types get another N as well, while members come and go and all else fails.
+seeds_test(sim_seeds_n 50 150 100 --only ring=always --only n=changes)
+seeds_test(sim_storms 150 1000 100 --only consistent=storm)
+seeds_test(sim_storms_tables 150 1000 100 --only consistent=storm --only tables=always)
+seeds_test(sim_seeds_tables 100 300 100 --only tables=always)
+seeds_test(sim_seeds_sites 100 2000 200 --only sites=several)
+seeds_test(sim_seeds_replicas 50 1000 200 --only sites=several --only tables=always)
+
+if(NOT DYNAMO_SANITIZE)
   dynamo_program_test(smoke_simulated_clusters smoke NEEDS simulate PROPERTIES COST 100
     COMMAND simulate --seeds 1..$<IF:$<BOOL:${DYNAMO_AMALGAMATE}>,5,50>)
   # Not in `smoke`, because planted bugs need a second build of the service.
