@@ -13,6 +13,7 @@ import tempfile
 import time
 import urllib.request
 from collections.abc import Callable, Sequence
+from typing import TypeVar
 
 HTTP_PORT, PB_PORT, REDIS_PORT, PEER_PORT, ADMIN_PORT = 8098, 8087, 6379, 8099, 8091
 # On all nodes before a client starts, so that each listing must have them.
@@ -20,6 +21,7 @@ READY = ["siblings/compat/ready {é}", "default/compat/ready {é}"]
 WITH_REDIS = ("--redis-port", str(REDIS_PORT))
 # The options of the bucket type "redis".
 ORDINARY, CONSISTENT = ("--policy", "siblings", "--durability", "interval"), ("--policy", "consistent")
+AnyCluster = TypeVar("AnyCluster", bound="Cluster")
 
 
 def wait_until(done: Callable[[], bool], every: float = 0.05, minutes: int = 10) -> None:
@@ -31,10 +33,11 @@ def wait_until(done: Callable[[], bool], every: float = 0.05, minutes: int = 10)
 
 
 class Node:
-    """`binaries` and `options` may be changed for the next start."""
+    """`binaries`, `options`, `name` and `data_directory` may be changed for the next start."""
 
     def __init__(self, binaries: pathlib.Path, directory: pathlib.Path, address: str, options: Sequence[str]) -> None:
         self.binaries, self.address, self.options = binaries, address, list(options)
+        self.name = f"node-{address}"
         self.data_directory = directory / address
         self._directory = directory
         self.prefix: list[str] = []  # A command that becomes the node, such as nsenter.
@@ -42,7 +45,7 @@ class Node:
 
     def start(self) -> None:
         command = [*self.prefix, str(self.binaries / "dynamo-node"), "--data-dir", str(self.data_directory)]
-        command += ["--name", f"node-{self.address}", "--listen-address", self.address, *self.options]
+        command += ["--name", self.name, "--listen-address", self.address, *self.options]
         with open(self._directory / f"{self.address}.log", "ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log)
 
@@ -90,7 +93,8 @@ class Node:
 
     def check_alive(self) -> None:
         if self._process is not None and self._process.poll() is not None:
-            raise RuntimeError(f"the node at {self.address} exited with code {self._process.returncode}")
+            last_lines = (self._directory / f"{self.address}.log").read_text(errors="replace").splitlines()[-3:]
+            raise RuntimeError("\n".join([f"the node at {self.address} exited with code {self._process.returncode}", *last_lines]))
 
 
 class Cluster:
@@ -144,7 +148,7 @@ class Cluster:
             raise RuntimeError(f"{' '.join(arguments)}: {done.stderr}")
         return done.stdout
 
-    def __enter__(self) -> Cluster:
+    def __enter__(self: AnyCluster) -> AnyCluster:
         try:
             self._form()
         except BaseException as error:
