@@ -4,7 +4,7 @@
 Three nodes, a fourth one that joins, and the node of another site each run in a cgroup whose limit is their budget. For ten seconds at a
 time, the seed draws some of the worst clients that the ports allow, and an event beside them. Each kind of client must be served at
 times, the backups and the join must end, the last guard must never act, and a client with small requests must have 99 % of them
-answered. Afterwards each node must start again on its data. Needs root.
+answered. No admin command may wait longer than 30 s. Afterwards each node must start again on its data. Needs root.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ from memory_loads import LOADS, TABLE, Load, Round
 ADDRESSES = [f"127.0.79.{number}" for number in range(1, 4)]
 JOINING, OTHER_SITE, SITE_PORT = "127.0.79.4", "127.0.79.11", 8100
 PHASE_SECONDS, SAMPLE_SECONDS = 10, 0.05
+ADMIN_WAIT_SECONDS_MAX = 30
 
 
 def without_numbers(error: str) -> str:
@@ -65,6 +66,37 @@ class SmallClient:
                 self._connection.close()
 
 
+class CrowdedCluster(Cluster):
+    """The crowds also fill the admin port. It then asks to try again later, or closes the connection at once."""
+
+    longest_wait = 0.0  # Of an admin command, in seconds.
+
+    def administer(self, *arguments: str) -> str:
+        """Repeats a refused command. Its wait ends when the accepted attempt begins, because a backup or a join may take long."""
+        began = time.monotonic()
+        while True:
+            self._note_wait(began)
+            try:
+                return super().administer(*arguments)
+            except RuntimeError as error:
+                if not re.search("too many connections|no response from|Connection reset by peer|Broken pipe", str(error)):
+                    raise
+                if (waited := time.monotonic() - began) > ADMIN_WAIT_SECONDS_MAX:
+                    raise RuntimeError(f"the admin port has refused a command for {waited:.1f} s") from error
+            time.sleep(0.5)
+
+    def keep_asking(self, ended: threading.Event) -> None:
+        """Sends a short command each second, so that each crowd meets one. Its wait ends with its answer."""
+        while not ended.wait(1):
+            began = time.monotonic()
+            self.administer("members")
+            self._note_wait(began)
+
+    def _note_wait(self, began: float) -> None:
+        waited = time.monotonic() - began
+        self.longest_wait = max(self.longest_wait, waited)
+
+
 class Storm(contextlib.ExitStack):
     def __init__(self, binaries: pathlib.Path, budget: int, rng: random.Random) -> None:
         super().__init__()
@@ -78,7 +110,7 @@ class Storm(contextlib.ExitStack):
         self._backups: list[concurrent.futures.Future[None]] = []
         self._join: concurrent.futures.Future[None] | None = None
         options = (*WITH_REDIS, *WITH_DYNAMODB, "--memory-budget-bytes", str(budget), "--tls-site-folder")
-        self.cluster = Cluster(binaries, ADDRESSES, 16, (*options, f"{self._folder}/east"))
+        self.cluster = CrowdedCluster(binaries, ADDRESSES, 16, (*options, f"{self._folder}/east"))
         self._site = Cluster(binaries, [OTHER_SITE], 16, (*options, f"{self._folder}/west"))
 
     def start(self) -> None:
@@ -102,20 +134,6 @@ class Storm(contextlib.ExitStack):
     def nodes(self) -> list[Node]:
         return [*self.cluster.nodes, *self._site.nodes]
 
-    def _administer(self, *arguments: str) -> None:
-        """The crowds also fill the admin port. It then asks to try again later, or closes the connection at once."""
-
-        def succeeds() -> bool:
-            try:
-                self.cluster.administer(*arguments)
-            except RuntimeError as error:
-                if not re.search("too many connections|Connection reset by peer|Broken pipe|end of stream", str(error)):
-                    raise
-                return False
-            return True
-
-        wait_until(succeeds, every=1, minutes=10)
-
     def calm(self) -> None:
         pass
 
@@ -126,12 +144,12 @@ class Storm(contextlib.ExitStack):
 
     def backup(self) -> None:
         if all(backup.done() for backup in self._backups):
-            self._backups.append(self._background.submit(self._administer, "backup", "create", f"file://{self._folder}"))
+            self._backups.append(self._background.submit(self.cluster.administer, "backup", "create", f"file://{self._folder}"))
 
     def join(self) -> None:
         if self._join is None:
             self.cluster.add_node(JOINING, before_start=self._confine)
-            self._join = self._background.submit(self._administer, "cluster", "join", f"node-{JOINING}", "--wait")
+            self._join = self._background.submit(self.cluster.administer, "cluster", "join", f"node-{JOINING}", "--wait")
 
     def events(self) -> Iterator[Callable[[], None]]:
         while True:
@@ -197,11 +215,14 @@ def main() -> int:
     with Storm(arguments.binaries.resolve(), arguments.budget_mib << 20, rng) as storm:
         storm.start()
         small, ended = SmallClient(ADDRESSES[0]), threading.Event()
-        (sending := threading.Thread(target=small.run, args=(ended,), daemon=True)).start()
+        clients = storm.enter_context(concurrent.futures.ThreadPoolExecutor(2))
+        storm.callback(ended.set)
+        running = [clients.submit(run, ended) for run in (small.run, storm.cluster.keep_asking)]
         for event in itertools.islice(storm.events(), arguments.seconds // PHASE_SECONDS):
             storm.run_phase([names[name] for name in rng.sample(arguments.loads, min(arguments.at_once, len(arguments.loads)))], event)
         ended.set()
-        sending.join()
+        for client in running:
+            client.result()
         for refusal, count in storm.refusals.most_common(15):
             print(f"{count:5} {refusal}")
         for failure, count in small.failures.most_common(5):
@@ -212,7 +233,9 @@ def main() -> int:
         storm.restart()
     answered = small.sent - sum(small.failures.values())
     print(f"no node was killed, and each starts again; the guard acted {guarded:.0f} times; {answered} of {small.sent} small requests answered")
-    return 0 if answered >= 0.99 * small.sent and guarded == 0 and all(storm.served.values()) else 1
+    waited = storm.cluster.longest_wait
+    print(f"the longest wait of an admin command was {waited:.1f} s; the limit is {ADMIN_WAIT_SECONDS_MAX} s")
+    return 0 if answered >= 0.99 * small.sent and guarded == 0 and all(storm.served.values()) and waited <= ADMIN_WAIT_SECONDS_MAX else 1
 
 
 if __name__ == "__main__":
