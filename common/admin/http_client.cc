@@ -2,132 +2,113 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/ssl/error.hpp>
-#include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
-#include <boost/none.hpp>
 #include <chrono>
-#include <exception>
 #include <optional>
 
-#include "common/admin/blocking_connection.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
+#include "common/http/curl_client.h"
 
 namespace dynamo::admin {
 namespace {
 
 namespace asio = boost::asio;
-namespace beast = boost::beast;
 using boost::system::error_code;
 using std::chrono::milliseconds;
-using Parser = beast::http::response_parser<beast::http::string_body>;
 
 // Riak can be silent for minutes while it lists buckets.
 constexpr milliseconds kListingSilenceMax = std::chrono::minutes(10);
-constexpr uint32_t kHeaderBytesMax = 8u << 20;
 
-// The lines of the header.
-Result<std::string> AuthorizationOf(const Credentials& with) {
-  std::string lines;
+Result<http::Headers> AuthorizationOf(const Credentials& with) {
+  http::Headers headers;
   if (!with.token_file.empty()) {
     const auto token = ReadToken(with.token_file);
     if (!token) return Fail(token.error());
-    lines = fmt::format("Authorization: Bearer {}\r\n", *token);
+    headers.emplace_back("Authorization", "Bearer " + *token);
   }
-  if (with.user.empty() || (!lines.empty() && !with.user_is_for_client_path)) return lines;
+  if (with.user.empty() || (!headers.empty() && !with.user_is_for_client_path)) return headers;
   const auto password = ReadPassword(with.password_file);
   if (!password) return Fail(password.error());
-  return fmt::format("{}{}Authorization: Basic {}\r\n", lines, with.user_is_for_client_path ? "Client-" : "",
-                     Base64Encode(with.user + ":" + *password));
+  headers.emplace_back(with.user_is_for_client_path ? "Client-Authorization" : "Authorization",
+                       "Basic " + Base64Encode(with.user + ":" + *password));
+  return headers;
+}
+
+// Empty if there is no path.
+Result<std::string> ReadPem(const std::string& path) {
+  if (path.empty()) return "";
+  auto pem = ReadSmallFile(path);
+  if (!pem) return Fail(pem.error().WithCode(Errc::kInvalidArgument));
+  if (pem->empty()) return Fail(Errc::kInvalidArgument, path + " is empty");
+  return pem;
+}
+
+Result<http::Options> TlsOptionsOf(const Credentials& with) {
+  const auto authorities = ReadPem(with.ca_file);
+  if (!authorities) return Fail(authorities.error());
+  const auto certificate = ReadPem(with.certificate_file);
+  if (!certificate) return Fail(certificate.error());
+  const auto key = ReadPem(with.key_file);
+  if (!key) return Fail(key.error());
+  return http::Options{.authorities = *authorities,
+                       .system_authorities = with.ca_file.empty(),
+                       .certificate = *certificate,
+                       .key = *key};
 }
 
 }  // namespace
 
 struct HttpClient::State {
-  std::unique_ptr<Connection> connection;
-  std::string authorization;
-  std::optional<size_t> bytes_left;  // Of the answer that is being read; nullopt: any number.
+  Url server;
+  Credentials with;
+  http::Headers authorization;
+  http::Client client;
 
   static Result<std::unique_ptr<State>> Make(const Endpoint& endpoint, milliseconds silence, std::string address) {
-    auto server = ParseAddress(endpoint.url);
-    if (!server) return Fail(std::move(server.error()));
-    if (address.empty()) address = server->host;
-    auto state = std::make_unique<State>();
-    auto authorization = AuthorizationOf(endpoint.with);
-    if (!authorization) return Fail(std::move(authorization.error()));
-    state->authorization = std::move(*authorization);
-    auto connection = Connection::Make(std::move(*server), std::move(address), silence, endpoint.with);
-    if (!connection) return Fail(std::move(connection.error()));
-    state->connection = std::move(*connection);
-    return state;
+    const auto server = ParseAddress(endpoint.url);
+    if (!server) return Fail(server.error());
+    const auto authorization = AuthorizationOf(endpoint.with);
+    if (!authorization) return Fail(authorization.error());
+    auto options = server->tls ? TlsOptionsOf(endpoint.with) : http::Options();
+    if (!options) return Fail(options.error());
+    options->timeouts.connect = std::min<Duration>(options->timeouts.connect, silence);
+    options->timeouts.silence = silence;
+    options->timeouts.slow.reset();
+    options->address = std::move(address);
+    // A repeated PUT of an object would make a sibling.
+    options->may_resend = false;
+    return std::make_unique<State>(State{*server, endpoint.with, *authorization, {*server, *std::move(options)}});
   }
 
-  // Reads until the end of the header, or the next part of the body.
-  error_code ReadPart(Parser* parser, bool of_listing) {
-    beast::flat_buffer& buffer = connection->received();
-    const auto read_more = [&] {
-      const size_t before = buffer.size();
-      const error_code error = of_listing ? connection->ReadMore(kListingSilenceMax) : connection->ReadMore();
-      if (error || !bytes_left) return error;
-      // The parser's limits cover neither the headers of chunks nor trailers.
-      const size_t arrived = buffer.size() - before;
-      if (arrived > *bytes_left) return error_code(beast::http::error::body_limit);
-      *bytes_left -= arrived;
-      return error;
-    };
-    error_code error;
-    if (buffer.size() == 0) error = read_more();
-    while (!error) {
-      buffer.consume(parser->put(buffer.cdata(), error));
-      if (error != beast::http::error::need_more) return error;
-      error = read_more();
-    }
-    // The end of the connection can be the end of the body.
-    if (error == asio::error::eof && parser->got_some()) parser->put_eof(error);
-    return error;
+  Result<http::Answer> Send(http::Request request, const http::Client::OnPiece& on_piece, const http::Limits& limits) {
+    request.headers.insert(request.headers.begin(), authorization.begin(), authorization.end());
+    auto answer = client.Send(request, on_piece, limits);
+    if (!answer) return Fail(WithAdvice(answer.error()));
+    return answer;
   }
 
-  std::string HeadOf(const http::Request& request) const {
-    std::string head =
-        fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\n", request.method, request.target, connection->server().authority());
-    head += authorization;
-    for (const auto& [name, value] : request.headers) head += fmt::format("{}: {}\r\n", name, value);
-    if (!request.body.empty() || request.method == "PUT" || request.method == "POST") {
-      head += fmt::format("Content-Length: {}\r\n", request.body.size());
+  Error WithAdvice(const Error& error) const {
+    using Cause = http::NoAnswer::Cause;
+    const auto* detail = error.As<http::NoAnswer>();
+    if (detail == nullptr) return error;
+    std::string why = detail->why;
+    switch (detail->cause) {
+      case Cause::kInvalidAuthorities: return {Errc::kInvalidArgument, fmt::format("{}: {}", with.ca_file, why)};
+      case Cause::kInvalidCertificate:
+        return {Errc::kInvalidArgument, fmt::format("{} with {}: {}", with.certificate_file, with.key_file, why)};
+      case Cause::kHandshake:
+      case Cause::kUntrustedServer:
+        why += "; the port must have TLS, with a certificate of a trusted authority (--tls-ca)";
+        break;
+      case Cause::kOther: break;
     }
-    return head + "\r\n";
-  }
-
-  // Over the open connection.
-  error_code Exchange(const http::Request& request, const OnPiece& on_piece, http::Answer* answer) {
-    const error_code written = connection->Write(HeadOf(request), request.body);
-    const bool of_listing = on_piece != nullptr;
-    Parser parser;
-    parser.header_limit(kHeaderBytesMax);
-    parser.body_limit(boost::none);
-    // Memory for the announced length is reserved before the body arrives.
-    if (bytes_left) parser.body_limit(*bytes_left);
-    error_code error = ReadPart(&parser, of_listing);
-    // A node that rejects a large value responds before it has read all of it.
-    if (error) return written ? written : error;
-    std::string& body = parser.get().body();
-    const bool in_pieces = on_piece && parser.get().result() == beast::http::status::ok;
-    while (!parser.is_done()) {
-      error = ReadPart(&parser, of_listing);
-      if (error) return error;
-      if (!in_pieces) continue;
-      on_piece(body);
-      body.clear();
-    }
-    answer->status = static_cast<int>(parser.get().result_int());
-    for (const auto& field : parser.get()) answer->headers.emplace_back(field.name_string(), field.value());
-    answer->body = std::move(body);
-    if (written || !parser.keep_alive()) connection->Close();
-    return {};
+    // Another address of the host may have a certificate that is trusted.
+    const Errc code = error.code == Errc::kTimeout ? Errc::kTimeout : Errc::kUnavailable;
+    return {code, fmt::format("no response from {}: {}; check the address, and that the node is running", server.text(),
+                              why)};
   }
 };
 
@@ -162,44 +143,17 @@ HttpClient& HttpClient::operator=(HttpClient&&) noexcept = default;
 
 Result<http::Answer> HttpClient::Send(const http::Request& request, const OnPiece& on_piece) {
   if (!state_) return Fail(state_.error());
-  if (Status valid = http::CheckHeaders(request.headers); !valid) return Fail(std::move(valid.error()));
-  State& state = **state_;
-  Connection& connection = *state.connection;
-  const auto failed = [&connection](Errc code, std::string_view why) {
-    connection.Close();
-    return Fail(code, fmt::format("no response from {}: {}; check the address, and that the node is running",
-                                  connection.server().text(), why));
+  if (!on_piece) return (*state_)->Send(request, nullptr, {});
+  const auto pass_on = [&on_piece](std::string_view piece) {
+    on_piece(piece);
+    return true;
   };
-  if (!connection.Connected()) {
-    if (const error_code error = connection.Connect()) {
-      const bool of_tls = error.category() == asio::error::get_ssl_category();
-      return failed(
-          Errc::kUnavailable,
-          error.message() +
-              (of_tls ? "; the port must have TLS, with a certificate of a trusted authority (--tls-ca)" : ""));
-    }
-  }
-  http::Answer answer;
-  try {
-    if (const error_code error = state.Exchange(request, on_piece, &answer)) {
-      return failed(Errc::kTimeout,
-                    error == beast::http::error::body_limit ? "the answer is too large" : error.message());
-    }
-  } catch (const std::exception& thrown) {  // Beast throws if a header is too long.
-    return failed(Errc::kTimeout, thrown.what());
-  }
-  return answer;
+  return (*state_)->Send(request, pass_on, {.silence = kListingSilenceMax});
 }
 
 Result<http::Answer> HttpClient::SendWithin(const http::Request& request, milliseconds time_max, size_t bytes_max) {
   if (!state_) return Fail(state_.error());
-  State& state = **state_;
-  state.connection->set_deadline(std::chrono::steady_clock::now() + time_max);
-  state.bytes_left = bytes_max;
-  auto answer = Send(request);
-  state.connection->set_deadline(std::chrono::steady_clock::time_point::max());
-  state.bytes_left.reset();
-  return answer;
+  return (*state_)->Send(request, nullptr, {.time = time_max, .bytes = bytes_max});
 }
 
 Errc CodeOf(int status) {

@@ -40,17 +40,15 @@ Result<Url> ParseAddress(std::string_view text);
 std::vector<std::string> AddressesOf(const Endpoint& endpoint);
 
 // Connects with the first request, and again when the node has closed the connection. Calls block and must not overlap.
-// It is not based on libcurl, as http::Client is: loading the many libraries that libcurl needs would double the
-// processor time of a short command.
+// It sends no request twice, and uses no proxy.
 class HttpClient {
  public:
   // Longer than the deadline of any request of a node.
   static constexpr std::chrono::seconds kSilenceMax{70};
-  // Receives the body of a response 200 in pieces; it is not in the answer then.
+  // Receives the body of a success in pieces; it is not in the answer then.
   using OnPiece = std::function<void(std::string_view)>;
 
-  // `silence`: the longest time without a byte. `address`: the IP address to connect to; empty: each of the host's,
-  // until one can be reached.
+  // `silence`: the longest time without a byte. `address`: the IP address to connect to; empty: one of the host's.
   explicit HttpClient(const Endpoint& endpoint, std::chrono::milliseconds silence = kSilenceMax,
                       std::string address = {});
   ~HttpClient();

@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstring>
 #include <optional>
+#include <system_error>
 
 #include "common/base/check.h"
 #include "common/base/keep_alive.h"
@@ -57,16 +58,41 @@ CURLcode TrustSystem(CURL* /*easy*/, void* context, void* /*unused*/) {
   return SSL_CTX_set_default_verify_paths(static_cast<SSL_CTX*>(context)) == 1 ? CURLE_OK : CURLE_SSL_CERTPROBLEM;
 }
 
+NoAnswer::Cause CauseOf(CURLcode result) {
+  switch (result) {
+    case CURLE_SSL_CONNECT_ERROR: return NoAnswer::Cause::kHandshake;
+    case CURLE_PEER_FAILED_VERIFICATION: return NoAnswer::Cause::kUntrustedServer;
+    case CURLE_SSL_CACERT_BADFILE: return NoAnswer::Cause::kInvalidAuthorities;
+    case CURLE_SSL_CERTPROBLEM: return NoAnswer::Cause::kInvalidCertificate;
+    default: return NoAnswer::Cause::kOther;
+  }
+}
+
 // One request and what has come of it.
 struct Exchange {
   const Request& request;
   const Client::OnPiece& on_piece;
-  Answer answer;
+  const Limits& limits;
+  const bool may_resend;
+  Answer answer = {};
+  bool reached = false;  // The server may have got the request.
   size_t sent = 0, received = 0;
   Clock::time_point begun = Clock::now(), last_byte = begun;
 
+  bool too_large() const { return limits.bytes && received > *limits.bytes; }
+
+  // libcurl calls it before it sends the request, and again if it repeats the request because a kept connection has
+  // broken. No option turns that repetition off.
+  static int OnConnected(Exchange* self, char* /*address*/, char* /*own_address*/, int /*port*/, int /*own_port*/) {
+    if (self->reached && !self->may_resend) return CURL_PREREQFUNC_ABORT;
+    self->reached = true;
+    return CURL_PREREQFUNC_OK;
+  }
+
   static size_t OnHeader(char* data, size_t /*one*/, size_t size, Exchange* self) {
     self->last_byte = Clock::now();
+    self->received += size;
+    if (self->too_large()) return CURL_WRITEFUNC_ERROR;
     const std::string_view line(data, size);
     // The headers before may be those of an interim answer.
     if (line.starts_with("HTTP/")) {
@@ -75,7 +101,7 @@ struct Exchange {
       std::from_chars(data + status, data + size, self->answer.status);
     }
     if (const size_t colon = line.find(':'); colon != std::string_view::npos) {
-      self->answer.headers.emplace_back(line.substr(0, colon), Trimmed(line.substr(colon + 1)));
+      self->answer.headers.emplace_back(line.substr(0, colon), TrimAscii(line.substr(colon + 1)));
     }
     return size;
   }
@@ -83,6 +109,7 @@ struct Exchange {
   static size_t OnBody(char* data, size_t /*one*/, size_t size, Exchange* self) {
     self->last_byte = Clock::now();
     self->received += size;
+    if (self->too_large()) return CURL_WRITEFUNC_ERROR;
     if (self->on_piece && self->answer.ok()) return self->on_piece({data, size}) ? size : 0;
     self->answer.body.append(data, size);
     return size;
@@ -96,19 +123,18 @@ struct Exchange {
     return part;
   }
 
-  // libcurl sends a request again if a kept connection breaks before the answer. A POST may have been carried out.
-  // SetRequest prevents it for those without a body.
   static int Rewind(Exchange* self, curl_off_t offset, int /*origin*/) {
-    if (self->request.method == "POST") return CURL_SEEKFUNC_FAIL;
     self->sent = static_cast<size_t>(offset);
     return CURL_SEEKFUNC_OK;
   }
 
   // When to give up.
   Clock::time_point deadline(const Timeouts& timeouts) const {
-    if (on_piece) return last_byte + timeouts.silence;
+    Clock::time_point end = last_byte + limits.silence.value_or(timeouts.silence);
+    if (limits.time) end = std::min(end, begun + *limits.time);
+    if (on_piece || !timeouts.slow) return end;
     const std::chrono::seconds enough(static_cast<int64_t>((sent + received) / kBytesPerSecondMin));
-    return std::min(last_byte + timeouts.silence, begun + std::max<Clock::duration>(timeouts.slow, enough));
+    return std::min(end, begun + std::max<Clock::duration>(*timeouts.slow, enough));
   }
 };
 
@@ -117,6 +143,7 @@ struct Exchange {
 struct Client::State {
   Url server;
   Options options;
+  Lines connect_to;  // libcurl does not copy it.
   // The connection belongs to `multi`, which has deadlines of any length, unlike curl_easy_perform.
   Multi multi{curl_multi_init()};
   Easy easy{curl_easy_init()};
@@ -140,6 +167,11 @@ struct Client::State {
         static_cast<long>(std::chrono::ceil<std::chrono::milliseconds>(options.timeouts.connect).count()));
     if (!options.proxy) Set(CURLOPT_PROXY, "");
     Set(CURLOPT_SOCKOPTFUNCTION, &SetOptions);
+    if (!options.address.empty()) {
+      // The empty host and port before the address match any request.
+      Append(connect_to, "::" + ToString(HostPort{options.address, server.port}));
+      Set(CURLOPT_CONNECT_TO, connect_to.get());
+    }
     if (!server.tls) return;
     // Each connection reads them again.
     Set(CURLOPT_CA_CACHE_TIMEOUT, 0L);
@@ -164,10 +196,11 @@ struct Client::State {
     Set(CURLOPT_UPLOAD, request.body.empty() && request.method != "PUT" && request.method != "POST" ? 0L : 1L);
     Set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
     Set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
-    Set(CURLOPT_FRESH_CONNECT, request.method == "POST" && request.body.empty() ? 1L : 0L);
   }
 
   void SetExchange(Exchange* exchange) {
+    Set(CURLOPT_PREREQFUNCTION, &Exchange::OnConnected);
+    Set(CURLOPT_PREREQDATA, exchange);
     Set(CURLOPT_HEADERFUNCTION, &Exchange::OnHeader);
     Set(CURLOPT_HEADERDATA, exchange);
     Set(CURLOPT_WRITEFUNCTION, &Exchange::OnBody);
@@ -198,17 +231,28 @@ struct Client::State {
     return result;
   }
 
-  Error Failed(std::optional<CURLcode> result) const {
+  std::string Why(const Exchange& exchange, std::optional<CURLcode> result) const {
+    if (stopped) return "stopped";
+    if (!result || result == CURLE_OPERATION_TIMEDOUT) return "timeout: it is silent or too slow";
+    if (exchange.too_large()) return "the answer is too large";
+    if (result == CURLE_ABORTED_BY_CALLBACK) return "the connection has broken";
+    long number = 0;
+    curl_easy_getinfo(easy.get(), CURLINFO_OS_ERRNO, &number);
+    // libcurl's own text lacks the cause, and has a duration that differs each time.
+    if (result == CURLE_COULDNT_CONNECT && number != 0) return std::system_category().message(static_cast<int>(number));
+    return reason.front() != '\0' ? reason.data() : curl_easy_strerror(*result);
+  }
+
+  Error Failed(const Exchange& exchange, std::optional<CURLcode> result) const {
+    const NoAnswer detail{CauseOf(result.value_or(CURLE_OPERATION_TIMEDOUT)), Why(exchange, result)};
     const std::string url = server.text();
-    if (stopped) return {Errc::kTimeout, fmt::format("no answer from {}: stopped", url)};
-    if (!result) return {Errc::kTimeout, fmt::format("no answer from {}: it is silent or too slow", url)};
-    const std::string why = reason.front() != '\0' ? reason.data() : curl_easy_strerror(*result);
-    if (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE) {
-      return {Errc::kInvalidArgument, fmt::format("the certificate of {} is not trusted: {}", url, why)};
+    Error error{Errc::kUnavailable, fmt::format("no answer from {}: {}", url, detail.why), Effect::kUnstated, detail};
+    if (exchange.reached || stopped) return error.WithCode(Errc::kTimeout);
+    if (detail.cause == NoAnswer::Cause::kUntrustedServer || detail.cause == NoAnswer::Cause::kInvalidAuthorities) {
+      error.code = Errc::kInvalidArgument;
+      error.message = fmt::format("the certificate of {} is not trusted: {}", url, detail.why);
     }
-    long request_bytes = 0;
-    curl_easy_getinfo(easy.get(), CURLINFO_REQUEST_SIZE, &request_bytes);
-    return {request_bytes > 0 ? Errc::kTimeout : Errc::kUnavailable, fmt::format("no answer from {}: {}", url, why)};
+    return error;
   }
 };
 
@@ -228,20 +272,20 @@ void Client::Stop() {
   curl_multi_wakeup(state_->multi.get());
 }
 
-Result<Answer> Client::Send(const Request& request, const OnPiece& on_piece) {
+Result<Answer> Client::Send(const Request& request, const OnPiece& on_piece, const Limits& limits) {
   if (Status valid = CheckHeaders(request.headers); !valid) return Fail(std::move(valid.error()));
   Lines headers;
   for (const auto& [name, value] : request.headers) {
-    Append(headers, value.empty() ? name + ";" : name + ": " + value);
+    Append(headers, TrimAscii(value).empty() ? name + ";" : name + ": " + value);
   }
   Append(headers, request.body.size() > kExpectAbove ? "Expect: 100-continue" : "Expect:");
   State& state = *state_;
-  Exchange exchange{request, on_piece, {}};
+  Exchange exchange{request, on_piece, limits, state.options.may_resend && request.method != "POST"};
   state.reason.front() = '\0';
   state.SetRequest(request, headers.get());
   state.SetExchange(&exchange);
   const std::optional<CURLcode> result = state.Perform(exchange);
-  if (result != CURLE_OK) return Fail(state.Failed(result));
+  if (result != CURLE_OK) return Fail(state.Failed(exchange, result));
   return std::move(exchange.answer);
 }
 

@@ -68,9 +68,12 @@ _ABOVE_PROTOCOL = ("node/env", "node/service", "node/adapter", "node/api", "node
 LIBRARY_LAYERS: tuple[tuple[str, tuple[str, ...], str], ...] = (
     ("boost/asio", ("common/admin", "common/asio", "operator") + _ABOVE_PROTOCOL,
      "core and protocol have no I/O; Asio may be used from node/env upwards"),
-    ("boost/beast", ("common/admin", "node/api", "operator", "tests"), "HTTP belongs to node/api and to the operator's own pages"),
+    ("boost/beast/http", ("node/api", "operator", "tests"), "Beast is for the servers of HTTP; clients use common/http"),
+    ("boost/beast", ("node/api", "operator", "tools", "tests"), "HTTP belongs to node/api and to the operator's own pages"),
+    ("cctz/", ("common/base", "operator/cluster"), "common/base/rfc3339.h parses times; only schedules have time zones"),
     ("curl/", ("common/http",), "common/http wraps libcurl"),
     ("httplib.h", ("operator", "tests"), "cpp-httplib blocks a thread per connection: only for the check of the operator's own pages"),
+    ("pugixml", ("node/adapter",), "only the answers of AWS are XML"),
     ("rocksdb/", ("node/adapter", "tests"), "storage is a port: only node/adapter uses RocksDB"),
 )
 

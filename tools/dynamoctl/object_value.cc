@@ -132,7 +132,7 @@ Result<Value> ParsePart(std::string_view part, Sender sender) {
     std::string_view line = TakeUpTo("\r\n", &part);
     if (line.empty()) break;
     const std::string_view name = TakeUpTo(":", &line);
-    headers.emplace_back(name, Trimmed(line));
+    headers.emplace_back(name, TrimAscii(line));
   }
   return ValueFrom(headers, std::string(part), sender);
 }

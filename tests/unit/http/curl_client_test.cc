@@ -197,13 +197,66 @@ TEST(HttpClient, SendsOnlyWhatMayBeRepeatedAgainOverABrokenConnection) {
     ASSERT_TRUE(client.Send({"GET", "/", {}, ""}));
     EXPECT_TRUE(client.Send({"PUT", "/", {}, "a"}));
   }
-  requests = 0;
-  const RawServer server(1, serve);
+  for (const Request& request : {Request{"POST", "/", {}, "a"}, Request{"POST", "/", {}, ""},
+                                 Request{"PUT", "/", {}, "a"}, Request{"DELETE", "/", {}, ""}}) {
+    requests = 0;
+    const RawServer server(1, serve);
+    Client client = To(server.port(), {.may_resend = request.method == "POST"});
+    ASSERT_TRUE(client.Send({"GET", "/", {}, ""}));
+    const auto answer = client.Send(request);
+    ASSERT_FALSE(answer);
+    EXPECT_EQ(answer.error().code, Errc::kTimeout);
+    EXPECT_THAT(answer.error().message, HasSubstr("the connection has broken")) << request.method;
+  }
+}
+
+TEST(HttpClient, ConnectsToTheGivenAddressUnderTheNameOfTheServer) {
+  for (const char* address : {"127.0.0.1", "::ffff:127.0.0.1"}) {
+    const RawServer server(1, [](Socket& socket) {
+      EXPECT_THAT(ReadHead(socket), HasSubstr("\r\nHost: node.invalid:"));
+      Write(socket, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
+    });
+    EXPECT_TRUE(Client({false, "node.invalid", server.port(), ""}, {.address = address}).Send({"GET", "/", {}, ""}));
+  }
+}
+
+TEST(HttpClient, KeepsSpacesOfUnicodeAndEmptyValuesInHeaders) {
+  const RawServer server(1, [](Socket& socket) {
+    EXPECT_THAT(ReadHead(socket), HasSubstr("\r\nBlank:\r\n"));
+    Write(socket, "HTTP/1.1 204 No Content\r\nName: \u00a0x\u3000 \r\nEmpty: \r\n\r\n");
+  });
+  const auto answer = To(server.port()).Send({"GET", "/", {{"Blank", " "}}, ""});
+  ASSERT_TRUE(answer) << answer.error().message;
+  EXPECT_EQ(answer->headers, (Headers{{"Name", "\u00a0x\u3000"}, {"Empty", ""}}));
+}
+
+TEST(HttpClient, LimitsTheBytesOfHeadersAndBodyTogether) {
+  const std::string whole = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 4\r\n\r\nbody";
+  const RawServer server(3, [&whole](Socket& socket) {
+    ReadHead(socket);
+    Write(socket, whole);
+  });
   Client client = To(server.port());
-  ASSERT_TRUE(client.Send({"GET", "/", {}, ""}));
-  const auto posted = client.Send({"POST", "/", {}, "a"});
-  ASSERT_FALSE(posted);
-  EXPECT_EQ(posted.error().code, Errc::kTimeout);
+  for (const size_t bytes : {size_t{20}, whole.size() - 1}) {
+    const auto answer = client.Send({"GET", "/", {}, ""}, nullptr, {.bytes = bytes});
+    ASSERT_FALSE(answer);
+    EXPECT_EQ(answer.error().code, Errc::kTimeout);
+    EXPECT_THAT(answer.error().message, HasSubstr("too large"));
+  }
+  EXPECT_TRUE(client.Send({"GET", "/", {}, ""}, nullptr, {.bytes = whole.size()}));
+}
+
+TEST(HttpClient, LimitsTheTimeAndTheSilenceOfOneRequest) {
+  for (const Limits& limits : {Limits{.silence = milliseconds(200)}, Limits{.time = milliseconds(200)}}) {
+    const RawServer silent(1, [](Socket& socket) {
+      ReadHead(socket);
+      ReadHead(socket);  // Until the client closes the connection.
+    });
+    Client client = To(silent.port(), {.timeouts = {.silence = std::chrono::hours(1), .slow = std::nullopt}});
+    const auto late = client.Send({"GET", "/", {}, ""}, nullptr, limits);
+    ASSERT_FALSE(late);
+    EXPECT_THAT(late.error().message, HasSubstr("timeout"));
+  }
 }
 
 TEST(HttpClient, GivesUpServersThatAreGoneSilentOrSlow) {
@@ -219,6 +272,7 @@ TEST(HttpClient, GivesUpServersThatAreGoneSilentOrSlow) {
   ASSERT_FALSE(nothing);
   EXPECT_EQ(nothing.error().code, Errc::kUnavailable);
   EXPECT_THAT(nothing.error().message, HasSubstr("http://127.0.0.1:" + std::to_string(free_port)));
+  EXPECT_THAT(nothing.error().message, HasSubstr("Connection refused"));
 
   const RawServer silent(1, [](Socket& socket) {
     ReadHead(socket);

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "tests/unit/tools/scripted_node.h"
+#include "tools/dynamoctl/object_client.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -29,6 +30,20 @@ TEST(HttpClient, ReturnsHeadersAsTheyWereSentAndReconnects) {
   const auto refused = client.Send({"GET", "/long", {{"Content-Type", "a\r\nb: c"}}, ""});
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Errc::kInvalidArgument);
+}
+
+TEST(HttpClient, AsksForPartsSinceMetadataCanExceedTheLimitForHeaders) {
+  const std::string large = std::string(400'000, 'm') + "\u3000";
+  ScriptedNode node;
+  node.server.Get(".*", [&large](const httplib::Request& request, httplib::Response& response) {
+    EXPECT_TRUE(request.get_header_value("Accept").starts_with("multipart/mixed;always"));
+    response.status = 300;
+    response.set_content("\r\n--B\r\nX-Riak-Meta-Large: " + large + "\r\n\r\nvalue\r\n--B--\r\n",
+                         "multipart/mixed; boundary=B");
+  });
+  const auto found = ObjectClient(admin::Endpoint(node.endpoint())).Get({"t", "b", "k"}, {});
+  ASSERT_TRUE(found) << found.error().message;
+  EXPECT_TRUE(found->values.at(0).metadata.at(0).second == large);
 }
 
 }  // namespace

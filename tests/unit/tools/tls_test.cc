@@ -77,6 +77,21 @@ TEST_F(SecureNodeTest, TrustsAnIntermediateAuthorityWithoutItsRoot) {
   EXPECT_THAT(Status({"--tls-ca", File("node/ca.crt")}).err, ::testing::HasSubstr("not found"));
 }
 
+TEST_F(SecureNodeTest, NamesTheFileThatIsInvalid) {
+  Serve(/*require_certificate=*/false);
+  std::ofstream(File("empty")) << "";
+  const std::string ca = File("node/ca.crt");
+  for (const std::string& wrong : {File("missing"), File("empty"), File("token")}) {
+    for (const Outcome& outcome : {Status({"--tls-ca", wrong}),
+                                   Status({"--tls-ca", ca, "--tls-cert", wrong, "--tls-key", File("admin/tls.key")}),
+                                   Status({"--tls-ca", ca, "--tls-cert", File("admin/tls.crt"), "--tls-key", wrong})}) {
+      EXPECT_EQ(outcome.code, 2) << outcome.err;
+      EXPECT_THAT(outcome.err, ::testing::HasSubstr(wrong));
+    }
+  }
+  EXPECT_EQ(seen_, "no request");
+}
+
 TEST_F(SecureNodeTest, SendsTheToken) {
   Serve(/*require_certificate=*/false);
   Status({"--tls-ca", File("node/ca.crt"), "--admin-token-file", File("token")});

@@ -271,7 +271,7 @@ Result<std::vector<RedisReply>> RedisClient::Exchange(const std::vector<RedisCom
 
 Status RedisClient::Connect() {
   if (connection_ == nullptr) {
-    auto made = admin::Connection::Make(address_.server, address_.server.host, kSilenceMax, address_.tls);
+    auto made = BlockingConnection::Make(address_.server, kSilenceMax, address_.tls);
     if (!made) return Fail(made.error());
     connection_ = std::move(*made);
   }

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/admin/blocking_connection.h"
 #include "common/base/result.h"
+#include "tools/dynamoctl/transfer/blocking_connection.h"
 
 namespace dynamo::ctl {
 
@@ -75,7 +75,7 @@ class RedisClient {
   tl::unexpected<Error> Failed(Errc code, std::string_view why);
 
   RedisAddress address_;
-  std::unique_ptr<admin::Connection> connection_;
+  std::unique_ptr<BlockingConnection> connection_;
   int database_ = 0;          // Of the connection.
   bool is_watching_ = false;  // Its last commands began with WATCH.
   uint64_t connections_ = 0;

@@ -1,4 +1,4 @@
-#include "common/admin/blocking_connection.h"
+#include "tools/dynamoctl/transfer/blocking_connection.h"
 
 #include <fmt/format.h>
 #include <openssl/ssl.h>
@@ -8,11 +8,10 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ssl/host_name_verification.hpp>
 #include <boost/asio/write.hpp>
-#include <boost/beast/core/error.hpp>
 #include <cerrno>
 #include <utility>
 
-namespace dynamo::admin {
+namespace dynamo::ctl {
 namespace {
 
 namespace asio = boost::asio;
@@ -23,7 +22,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kConnectMax = std::chrono::seconds(10);
 constexpr size_t kReadBytes = 64 << 10;
 
-Result<std::unique_ptr<asio::ssl::context>> TlsOf(const Credentials& with) {
+Result<std::unique_ptr<asio::ssl::context>> TlsOf(const admin::Credentials& with) {
   auto tls = std::make_unique<asio::ssl::context>(asio::ssl::context::tls_client);
   tls->set_verify_mode(asio::ssl::verify_peer);
   error_code error;
@@ -48,9 +47,9 @@ Result<std::unique_ptr<asio::ssl::context>> TlsOf(const Credentials& with) {
 
 }  // namespace
 
-Result<std::unique_ptr<Connection>> Connection::Make(Url server, std::string address, milliseconds silence,
-                                                     const Credentials& with) {
-  std::unique_ptr<Connection> connection(new Connection(std::move(server), std::move(address), silence));
+Result<std::unique_ptr<BlockingConnection>> BlockingConnection::Make(Url server, milliseconds silence,
+                                                                     const admin::Credentials& with) {
+  std::unique_ptr<BlockingConnection> connection(new BlockingConnection(std::move(server), silence));
   if (!connection->server_.tls) return connection;
   auto tls = TlsOf(with);
   if (!tls) return Fail(std::move(tls.error()));
@@ -60,10 +59,8 @@ Result<std::unique_ptr<Connection>> Connection::Make(Url server, std::string add
 
 // Runs one asynchronous operation to its end, since only these have deadlines.
 template <class Start>
-error_code Connection::Wait(milliseconds limit, Start start) {
-  const auto now = std::chrono::steady_clock::now();
-  if (now >= deadline_) return beast::error::timeout;
-  tcp_->expires_at(std::min(now + limit, deadline_));
+error_code BlockingConnection::Wait(milliseconds limit, Start start) {
+  tcp_->expires_after(limit);
   error_code result;
   start([&result](error_code error, auto&&...) { result = error; });
   io_.restart();
@@ -72,7 +69,7 @@ error_code Connection::Wait(milliseconds limit, Start start) {
 }
 
 template <class Use>
-void Connection::OnStream(Use use) {
+void BlockingConnection::OnStream(Use use) {
   if (secure_) {
     use(*secure_);
   } else {
@@ -80,19 +77,18 @@ void Connection::OnStream(Use use) {
   }
 }
 
-error_code Connection::Write(std::string_view head, std::string_view body) {
+error_code BlockingConnection::Write(std::string_view bytes) {
   error_code error;
-  const std::array<asio::const_buffer, 2> message{asio::buffer(head), asio::buffer(body)};
   OnStream([&](auto& stream) {
-    error = Wait(silence_, [&](auto done) { asio::async_write(stream, message, std::move(done)); });
+    error = Wait(silence_, [&](auto done) { asio::async_write(stream, asio::buffer(bytes), std::move(done)); });
   });
   return error;
 }
 
-error_code Connection::ReadMore(milliseconds limit) {
+error_code BlockingConnection::ReadMore() {
   error_code error;
   OnStream([&](auto& stream) {
-    error = Wait(limit, [&](auto done) {
+    error = Wait(silence_, [&](auto done) {
       stream.async_read_some(received_.prepare(kReadBytes), [this, done](error_code failure, size_t size) {
         received_.commit(size);
         done(failure);
@@ -102,23 +98,23 @@ error_code Connection::ReadMore(milliseconds limit) {
   return error;
 }
 
-void Connection::Close() {
+void BlockingConnection::Close() {
   secure_.reset();
   tcp_.reset();
   received_.clear();
 }
 
-bool Connection::Connected() const {
+bool BlockingConnection::Connected() const {
   char next = 0;
   return tcp_ && ::recv(tcp_->socket().native_handle(), &next, 1, MSG_PEEK | MSG_DONTWAIT) < 0 &&
          (errno == EAGAIN || errno == EWOULDBLOCK);
 }
 
-error_code Connection::Connect() {
+error_code BlockingConnection::Connect() {
   Close();
   error_code error;
   asio::ip::tcp::resolver resolver(io_);
-  const auto found = resolver.resolve(address_, std::to_string(server_.port), error);
+  const auto found = resolver.resolve(server_.host, std::to_string(server_.port), error);
   if (error) return error;
   const milliseconds limit = std::min(silence_, kConnectMax);
   // A name that all pods share may have the address of a machine that is down: each has its own deadline.
@@ -136,4 +132,4 @@ error_code Connection::Connect() {
   return Wait(limit, [&](auto done) { secure_->async_handshake(asio::ssl::stream_base::client, std::move(done)); });
 }
 
-}  // namespace dynamo::admin
+}  // namespace dynamo::ctl
