@@ -13,7 +13,7 @@ namespace dynamo::admin {
 
 // Milliseconds since 1970, as in "2027-01-04T14:02:59.250Z".
 std::string MomentText(uint64_t ms);
-// Reads RFC 3339, the variants that `date` and this project print, or seconds since 1970. Rounds down to milliseconds.
+// Reads RFC 3339, "20270104T140259Z" as in the ids of backups, or seconds since 1970. Rounds down to milliseconds.
 // kInvalidArgument: also for a time without a zone, and for one that is not after the start of 1970.
 Result<uint64_t> ParseMoment(std::string_view text);
 

@@ -7,6 +7,7 @@
 #include <ctime>
 #include <utility>
 
+#include "common/base/rfc3339.h"
 #include "common/base/text.h"
 
 namespace dynamo::kube {
@@ -176,20 +177,6 @@ std::string MicroTime(uint64_t wall_micros) {
 
 std::string Time(uint64_t wall_micros) { return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", UtcOf(wall_micros)); }
 
-std::optional<uint64_t> ParseTime(std::string_view text) {
-  std::tm utc{};
-  const std::string copy(text);
-  const char* rest = strptime(copy.c_str(), "%Y-%m-%dT%H:%M:%S", &utc);
-  if (rest == nullptr) return std::nullopt;
-  uint64_t micros = 0;
-  if (*rest == '.') {
-    uint64_t unit = 100'000;
-    for (++rest; *rest >= '0' && *rest <= '9'; ++rest, unit /= 10) micros += unit * static_cast<uint64_t>(*rest - '0');
-  }
-  if (std::string_view(rest) != "Z") return std::nullopt;
-  const time_t seconds = timegm(&utc);
-  if (seconds < 0) return std::nullopt;
-  return static_cast<uint64_t>(seconds) * 1'000'000 + micros;
-}
+std::optional<uint64_t> ParseTime(std::string_view text) { return ParseRfc3339(text); }
 
 }  // namespace dynamo::kube

@@ -6,12 +6,13 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 #include <chrono>
-#include <ctime>
 #include <ostream>
 #include <random>
 #include <string_view>
 #include <utility>
 
+#include "common/base/http_date.h"
+#include "common/base/rfc3339.h"
 #include "common/base/text.h"
 #include "node/core/redis/commands.h"
 #include "node/core/redis/key_name.h"
@@ -30,14 +31,10 @@ constexpr WallMicros kUnseenWriteAgeMax = 60 * kMicroseconds;
 
 ObjectName AsObjectName(ObjectKey key) { return {std::move(key.type), std::move(key.bucket), std::move(key.key)}; }
 
-// Of the whole seconds that an export or HTTP names; 0: not known.
+// The time that an export or HTTP names; 0: not known.
 WallMicros TimeOfValue(const Value& value) {
-  for (const char* format : {"%Y-%m-%dT%H:%M:%SZ", "%a, %d %b %Y %H:%M:%S GMT"}) {
-    std::tm parts{};
-    if (::strptime(value.last_modified.c_str(), format, &parts) == nullptr) continue;
-    return static_cast<WallMicros>(std::max<time_t>(0, ::timegm(&parts))) * kMicroseconds;
-  }
-  return 0;
+  if (const auto exported = ParseRfc3339(value.last_modified)) return *exported;
+  return ParseHttpDate(value.last_modified).value_or(0);
 }
 
 // A release that writes the first format takes a hash or set in the second one for a string.

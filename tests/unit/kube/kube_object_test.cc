@@ -25,7 +25,7 @@ TEST(KubeObject, TimesSurviveRoundTrip) {
   EXPECT_EQ(MicroTime(1'700'000'000'000'042), "2023-11-14T22:13:20.000042Z");
   EXPECT_EQ(ParseTime("2023-11-14T22:13:20.000042Z"), 1'700'000'000'000'042u);
   EXPECT_EQ(ParseTime("2023-11-14T22:13:20Z"), 1'700'000'000'000'000u);
-  for (const char* wrong : {"", "yesterday", "2023-11-14", "2023-11-14T22:13:20+01:00"}) EXPECT_FALSE(ParseTime(wrong));
+  for (const char* wrong : {"", "yesterday", "2023-11-14", "2023-11-14T22:13:20"}) EXPECT_FALSE(ParseTime(wrong));
 }
 
 TEST(KubeObject, MissingValuesReadAsEmpty) {

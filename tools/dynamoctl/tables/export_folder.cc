@@ -14,6 +14,7 @@
 #include <sstream>
 
 #include "common/base/bytes.h"
+#include "common/base/rfc3339.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
 #include "node/core/table/item/value.h"
@@ -216,20 +217,7 @@ Result<std::vector<ExportManifest>> ReadExportManifests(const fs::path& folder) 
   return manifests;
 }
 
-std::optional<WallMicros> ParseExportTime(const std::string& text) {
-  std::tm date{}, zone{};
-  const char* rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &date);
-  if (rest == nullptr) return std::nullopt;
-  WallMicros fraction = 0;
-  if (*rest == '.') {
-    for (WallMicros unit = kMicrosOfASecond / 10; *++rest >= '0' && *rest <= '9'; unit /= 10)
-      fraction += unit * static_cast<WallMicros>(*rest - '0');
-  }
-  rest = strptime(rest, "%z", &zone);
-  const std::time_t seconds = timegm(&date) - zone.tm_gmtoff;
-  if (rest == nullptr || *rest != '\0' || seconds < 0) return std::nullopt;
-  return static_cast<WallMicros>(seconds) * kMicrosOfASecond + fraction;
-}
+std::optional<WallMicros> ParseExportTime(const std::string& text) { return ParseRfc3339(text); }
 
 std::string ExportTimeText(WallMicros time) {
   std::string fraction = fmt::format("{:06}", time % kMicrosOfASecond);

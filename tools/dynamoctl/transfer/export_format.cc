@@ -1,14 +1,16 @@
 #include "tools/dynamoctl/transfer/export_format.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
-#include <time.h>
 
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
+#include <ctime>
 #include <utility>
 
+#include "common/base/http_date.h"
 #include "common/base/text.h"
 #include "tools/dynamoctl/redis_keys.h"
 
@@ -49,11 +51,9 @@ json::array PairsToJson(const std::vector<std::pair<std::string, std::string>>& 
 
 // "Tue, 15 Nov 1994 12:45:26 GMT" -> "1994-11-15T12:45:26Z". Another text stays as it is.
 std::string IsoTime(const std::string& http_date) {
-  std::tm parts{};
-  const char* end = ::strptime(http_date.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &parts);
-  if (end == nullptr || *end != '\0') return http_date;
-  char out[32];
-  return {out, std::strftime(out, sizeof out, "%Y-%m-%dT%H:%M:%SZ", &parts)};
+  const std::optional<WallMicros> time = ParseHttpDate(http_date);
+  if (!time) return http_date;
+  return fmt::format("{:%FT%TZ}", fmt::gmtime(static_cast<std::time_t>(*time / 1'000'000)));
 }
 
 json::object ValueToJson(const Value& value) {

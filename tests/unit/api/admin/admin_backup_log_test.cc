@@ -60,12 +60,10 @@ TEST(AdminBackupLog, RoundsTheWindowInward) {
 }
 
 TEST(AdminBackupLog, ReadsTheUsualFormsOfATime) {
-  for (const char* text : {"2027-01-04T14:02:59Z", "2027-01-04t14:02:59z", "2027-01-04 14:02:59 UTC",
-                           "2027-01-04T16:02:59+02:00", "2027-01-04 08:32:59 -0530", "2027-01-05T00:02:59+10",
-                           "20270104T140259Z", "2027-01-04T14:02:59,000999999+00:00", "1799071379", "@1799071379.0"}) {
+  for (const char* text : {"2027-01-04T14:02:59Z", " 2027-01-04 16:02:59+02:00\n", "20270104T140259Z",
+                           "2027-01-04T14:02:59.000999999+00:00", "1799071379", "1799071379.0009999"}) {
     EXPECT_EQ(admin::ParseMoment(text).value_or(0), 1'799'071'379'000u) << text;
   }
-  EXPECT_EQ(admin::ParseMoment("2027-01-04T14:02Z").value(), 1'799'071'320'000u);
   EXPECT_EQ(admin::MomentText(admin::ParseMoment("1799071379.05").value()), "2027-01-04T14:02:59.050Z");
 }
 
