@@ -1,7 +1,6 @@
 #include "node/adapter/backup/aws_credentials.h"
 
 #include <fmt/format.h>
-#include <time.h>
 
 #include <algorithm>
 #include <array>
@@ -12,9 +11,10 @@
 #include <system_error>
 #include <utility>
 
+#include "common/base/rfc3339.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
-#include "node/adapter/backup/xml_text.h"
+#include "node/adapter/backup/xml_document.h"
 
 namespace dynamo {
 namespace {
@@ -34,9 +34,10 @@ bool MayPass(int status) { return status >= 500 || status == 429; }
 
 // `time`: such as 2026-01-31T12:00:00Z.
 std::chrono::seconds LifetimeUntil(const std::string& time) {
-  std::tm utc{};
-  if (strptime(time.c_str(), "%Y-%m-%dT%H:%M:%S", &utc) == nullptr) return kRoleLifetime;
-  return std::chrono::seconds(std::max<std::time_t>(timegm(&utc) - std::time(nullptr), 0));
+  const std::optional<WallMicros> end = ParseRfc3339(time);
+  if (!end) return kRoleLifetime;
+  const auto end_seconds = static_cast<std::time_t>(*end / 1'000'000);
+  return std::chrono::seconds(std::max<std::time_t>(end_seconds - std::time(nullptr), 0));
 }
 
 bool FileExists(const std::string& path) {
@@ -152,10 +153,10 @@ Result<AwsCredentials::Loan> AwsCredentials::AskTokenService() const {
       AwsClient(*url, options_)
           .Send({"POST", url->path + "/", {{"Content-Type", "application/x-www-form-urlencoded"}}, form});
   if (!answer) return Fail(answer.error());
-  AwsKeys keys{XmlText(answer->body, "AccessKeyId"), XmlText(answer->body, "SecretAccessKey"),
-               XmlText(answer->body, "SessionToken")};
+  const XmlDocument document(answer->body);
+  AwsKeys keys{document.Text("//AccessKeyId"), document.Text("//SecretAccessKey"), document.Text("//SessionToken")};
   if (answer->ok() && !keys.id.empty()) return Loan{std::move(keys), kRoleLifetime};
-  const std::string code = XmlText(answer->body, "Code");
+  const std::string code = document.Text("//Code");
   // The server's own message may repeat the token.
   const std::string refusal =
       fmt::format("{} does not give the role {} to the holder of the token in {}: {} (HTTP {})", url->text(), role,

@@ -14,7 +14,7 @@
 #include "common/base/md5.h"
 #include "common/base/rng.h"
 #include "common/base/text.h"
-#include "node/adapter/backup/xml_text.h"
+#include "node/adapter/backup/xml_document.h"
 #include "node/env/backup_file_name.h"
 
 namespace dynamo {
@@ -38,9 +38,10 @@ constexpr std::array kAdvice{
     Advice{"IllegalLocationConstraintException", "set backup-s3-region to the region of the bucket"},
 };
 
-// Of an answer that is no success.
+// Empty for a success, whose body may be any file.
 std::string CodeOf(const http::Answer& answer) {
-  std::string code = XmlText(answer.body, "Code");
+  if (answer.ok()) return "";
+  std::string code = XmlDocument(answer.body).Text("//Code");
   return code.empty() ? fmt::format("HTTP status {}", answer.status) : code;
 }
 
@@ -156,8 +157,10 @@ std::string S3Bucket::AdviceFor(const std::string& code) const {
 }
 
 tl::unexpected<Error> S3Bucket::Refused(const std::string& tried, const http::Answer& answer) const {
-  const std::string code = CodeOf(answer), message = XmlText(answer.body, "Message"),
-                    region = XmlText(answer.body, "Region");
+  const XmlDocument refusal(answer.body);
+  const std::string code = CodeOf(answer);
+  const std::string message = refusal.Text("//Message");
+  const std::string region = refusal.Text("//Region");
   std::string text = fmt::format("cannot {} {}: {} answers {}", tried, where(), client_.server().text(), code);
   // It may repeat credentials.
   if (!message.empty() && !IsAboutCredentials(answer)) text += ": " + message;
@@ -212,15 +215,16 @@ Result<std::vector<std::string>> S3Bucket::List(const std::string& folder) {
     const Result<http::Answer> answer = Send(tried, request);
     if (!answer) return Fail(answer.error());
     if (!answer->ok()) return Refused(tried, *answer);
-    const bool encoded = XmlText(answer->body, "EncodingType") == "url";
-    for (std::string& key : XmlTexts(answer->body, "Key")) {
+    const XmlDocument page(answer->body);
+    const bool encoded = page.Text("/*/EncodingType") == "url";
+    for (std::string& key : page.Texts("/*/Contents/Key")) {
       if (encoded) key = PercentDecode(key);
       // There may be other files, and empty ones that stand for folders.
       if (!key.starts_with(prefix_) || !CheckBackupFileName(key.substr(prefix_.size()))) continue;
       names.push_back(key.substr(prefix_.size()));
     }
-    next = XmlText(answer->body, "NextContinuationToken");
-    if (next.empty() && XmlText(answer->body, "IsTruncated") != "false") {
+    next = page.Text("/*/NextContinuationToken");
+    if (next.empty() && page.Text("/*/IsTruncated") != "false") {
       return Fail(Errc::kStorage, fmt::format("cannot {} {}: the answer of {} is no complete list", tried, where(),
                                               client_.server().text()));
     }
@@ -233,7 +237,7 @@ Status S3Bucket::Delete(const std::string& name) {
   const std::string tried = "delete " + name + " from";
   const Result<http::Answer> answer = Send(tried, RequestFor("DELETE", name));
   if (!answer) return Fail(answer.error());
-  if (!answer->ok() && XmlText(answer->body, "Code") != "NoSuchKey") return Refused(tried, *answer);
+  if (!answer->ok() && CodeOf(*answer) != "NoSuchKey") return Refused(tried, *answer);
   return {};
 }
 

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "common/base/md5.h"
+#include "common/base/rfc3339.h"
 #include "common/base/text.h"
 
 namespace dynamo {
@@ -53,11 +54,12 @@ bool IsSigned(const httplib::Request& in, const AwsKeys& keys) {
   for (size_t end; (end = names.find(';')) != std::string::npos; names.erase(0, end + 1)) {
     request.headers[names.substr(0, end)] = in.get_header_value(names.substr(0, end));
   }
-  struct tm time{};
-  if (strptime(in.get_header_value("x-amz-date").c_str(), "%Y%m%dT%H%M%SZ", &time) == nullptr) return false;
+  const std::optional<WallMicros> time = ParseCompactTime(in.get_header_value("x-amz-date"));
+  if (!time) return false;
+  const auto signed_at = static_cast<std::time_t>(*time / 1'000'000);
   const size_t region = given.find('/', given.find('/') + 1) + 1;
   const http::Request again =
-      SignForAws("s3", keys, given.substr(region, given.find('/', region) - region), timegm(&time), std::move(request));
+      SignForAws("s3", keys, given.substr(region, given.find('/', region) - region), signed_at, std::move(request));
   const auto is_given = [&given](const auto& header) {
     return header == std::pair(std::string("authorization"), given);
   };
@@ -72,6 +74,7 @@ struct FakeS3::State {
   bool ends = false;
   AwsKeys accepted{"id", "secret", ""};
   std::map<std::string, AwsKeys> roles;
+  std::string expiration;
   std::map<std::string, std::string> demanded;
   std::deque<Fault> faults;
   int refusal = 0;
@@ -167,10 +170,10 @@ struct FakeS3::State {
     const auto role = roles.find(in.get_header_value("authorization"));
     if (role == roles.end()) return SetXmlError(out, 403, "AccessDenied", "The token is not valid");
     const AwsKeys& keys = role->second;
-    const std::time_t expires = std::time(nullptr) + 3600;
+    const std::string in_an_hour = fmt::format("{:%FT%TZ}", fmt::gmtime(std::time(nullptr) + 3600));
     out.set_content(fmt::format(R"({{"AccessKeyId": "{}", "SecretAccessKey": "{}", "Token": "{}", )"
-                                R"("Expiration": "{:%Y-%m-%dT%H:%M:%SZ}"}})",
-                                keys.id, keys.secret, keys.session_token, fmt::gmtime(expires)),
+                                R"("Expiration": "{}"}})",
+                                keys.id, keys.secret, keys.session_token, expiration.empty() ? in_an_hour : expiration),
                     "application/json");
   }
 };
@@ -208,6 +211,11 @@ void FakeS3::Accept(AwsKeys keys) {
 void FakeS3::GiveRole(std::string identity_token, AwsKeys keys) {
   const std::lock_guard lock(state_->mutex);
   state_->roles[std::move(identity_token)] = std::move(keys);
+}
+
+void FakeS3::SetExpiration(std::string time) {
+  const std::lock_guard lock(state_->mutex);
+  state_->expiration = std::move(time);
 }
 
 void FakeS3::Demand(std::map<std::string, std::string> headers) {

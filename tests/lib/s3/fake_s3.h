@@ -26,6 +26,8 @@ class FakeS3 {
   // The token service, and /credentials, which stands for the agent of EKS Pod Identity, give these keys to the holder
   // of `identity_token`.
   void GiveRole(std::string identity_token, AwsKeys keys);
+  // The time at which /credentials says that the keys expire; at first an hour after each request.
+  void SetExpiration(std::string time);
   // Files are taken only with these headers.
   void Demand(std::map<std::string, std::string> headers);
 

@@ -1,8 +1,10 @@
 #include "node/adapter/backup/aws_credentials.h"
 
+#include <fmt/chrono.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <ctime>
 #include <fstream>
 #include <map>
 #include <utility>
@@ -88,6 +90,24 @@ TEST_F(AwsCredentialsTest, ContainerGetsItsOwnRole) {
   EXPECT_EQ(credentials.Get(), keys);
   EXPECT_EQ(credentials.Get(), keys);
   EXPECT_EQ(server_.requests(), 2);
+}
+
+TEST_F(AwsCredentialsTest, HeedsTheZoneOfTheExpiryTime) {
+  constexpr std::time_t kHour = 3600;
+  variables_ = {{"AWS_CONTAINER_AUTHORIZATION_TOKEN", "identity"},
+                {"AWS_CONTAINER_CREDENTIALS_FULL_URI", server_.url() + "/credentials"}};
+  server_.GiveRole("identity", {"1", "a", "t"});
+  const auto requests_for_two_uses = [this](std::time_t lifetime, int zone_hours) {
+    const std::time_t local = std::time(nullptr) + lifetime + zone_hours * kHour;
+    server_.SetExpiration(fmt::format("{:%FT%T}{:+03}:00", fmt::gmtime(local), zone_hours));
+    const int before = server_.requests();
+    AwsCredentials credentials = Make();
+    EXPECT_TRUE(credentials.Get().has_value());
+    EXPECT_TRUE(credentials.Get().has_value());
+    return server_.requests() - before;
+  };
+  EXPECT_EQ(requests_for_two_uses(kHour, -8), 1);
+  EXPECT_EQ(requests_for_two_uses(60, 8), 2);
 }
 
 TEST_F(AwsCredentialsTest, RefusalsThatMayPassAreUnavailable) {

@@ -3,12 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/adapter/backup/xml_text.h"
-
 namespace dynamo {
 namespace {
 
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 TEST(BackupUrl, NamesAFolderOrABucket) {
@@ -37,13 +34,6 @@ TEST(BackupUrl, MalformedOnesAreRefusedWithTheExpectedForm) {
   }
   EXPECT_THAT(ParseBackupUrl("/mnt/backups").error().message,
               HasSubstr("expected file:///FOLDER or s3://BUCKET/PREFIX"));
-}
-
-TEST(XmlText, IsDecoded) {
-  constexpr std::string_view kXml =
-      "<a><Key>x&amp;lt;</Key><Keys>-</Keys><Key></Key><Key>&lt;&#39;&gt; &other; &#34;&#x20AC;&#34;&</Key><Key>";
-  EXPECT_THAT(XmlTexts(kXml, "Key"), ElementsAre("x&lt;", "", "<'> &other; \"€\"&"));
-  EXPECT_EQ(XmlText(kXml, "Code"), "");
 }
 
 }  // namespace

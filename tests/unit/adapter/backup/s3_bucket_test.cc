@@ -61,6 +61,13 @@ TEST_F(S3BucketTest, TriesAgainWhatMayPass) {
   EXPECT_TRUE(bucket_->Delete("packs/a/1").has_value());
 }
 
+TEST_F(S3BucketTest, TakesNoFileForAnError) {
+  const Bytes content = "<Error><Code>RequestTimeout</Code></Error>";
+  server_.Store("nightly/packs/a/1", content);
+  EXPECT_EQ(bucket_->Get("packs/a/1", 0, kWholeObject), content);
+  EXPECT_EQ(server_.requests(), 1);
+}
+
 TEST_F(S3BucketTest, TriesOnlySoOften) {
   server_.FailNext({Fault::kSlowDown, Fault::kSlowDown, Fault::kSlowDown, Fault::kSlowDown, Fault::kSlowDown});
   const Status written = bucket_->Put("packs/a/1", "content");
