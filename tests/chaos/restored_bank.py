@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Runs the bank of bank.py on five nodes under faults, erases all nodes, and restores the bank to random times in a new cluster.
 
-The log and an ordinary backup go to an S3 service that fails at times. Each restored table must have the bank's sum, each transfer whole
-or not at all, and a beginning of each account's history. It must have the transfers that were acknowledged before its time, and none that
-began after that time, within the clocks' error. BINARIES has dynamo-node, dynamoctl and dynamo-chaos. Needs root or sudo.
+The log and ordinary backups go to an S3 service that fails at times. One backup precedes the faults. Further ones begin during the faults,
+and are judged if they complete. Each restored table must have the bank's sum, each transfer whole or not at all, and a beginning of each
+account's history. It must have the transfers that were acknowledged before its time, and none that began after that time, within the
+clocks' error. BINARIES has dynamo-node, dynamoctl and dynamo-chaos. Needs root or sudo.
 """
 
 from __future__ import annotations
@@ -43,6 +44,8 @@ CLOCK_ERROR_SECONDS = 1
 # More wrong clocks can move the median. A leave takes one of the five members away, and the lower of two middle clocks is the median.
 WRONG_CLOCKS_MAX = 1
 PATIENCE_SECONDS = 120
+# Complete ones. Each costs a restore.
+BACKUPS_UNDER_FAULTS_MAX = 5
 # dynamo-chaos takes this for its clients: it passes the nodes' addresses, and ends the input when the cluster has healed.
 STAND_IN = """#!/bin/sh
 echo "clients begin at $6"
@@ -78,6 +81,7 @@ class Injector:
         self.nodes: list[str] = []
         self.steps: list[Step] = []
         self.begun, self.healed = threading.Event(), threading.Event()
+        self._changed = threading.Condition()
         self._reader = threading.Thread(target=self._read, args=(process,), daemon=True)
         self._reader.start()
 
@@ -91,8 +95,21 @@ class Injector:
                 self.begun.set()
             elif line.startswith("clients end"):
                 self.healed.set()
+            self._notify()
         self.begun.set()
         self.healed.set()
+        self._notify()
+
+    def _notify(self) -> None:
+        with self._changed:
+            self._changed.notify_all()
+
+    def await_next_fault(self) -> bool:
+        """False if the cluster has healed instead."""
+        with self._changed:
+            seen = len(self.steps)
+            self._changed.wait_for(lambda: self.healed.is_set() or any(step.begins for step in self.steps[seen:]))
+        return not self.healed.is_set()
 
     def check_faults(self) -> None:
         kinds = {step.kind for step in self.steps}
@@ -173,14 +190,28 @@ class Administrator:
     def await_log(self, goal: str, reached: Callable[[Json], bool]) -> Json:
         return next(log for _ in self._attempts(goal) if (log := self._ctl("backup", "log")) and reached(log))
 
+    def _try_backup(self, name: str) -> Backup | None:
+        """None if the backup fails or is partial."""
+        began = time.time()
+        if not (made := self._ctl("backup", "create", URL, "--id", name, seconds=PATIENCE_SECONDS)):
+            return None
+        assert made.get("cutMs"), f"the complete backup {name} is no cut: {made}"
+        print(f"backup {name} is complete after {time.time() - began:.0f} s", flush=True)
+        return Backup(name, began, time.time(), made["cutMs"] / 1000)
+
     def back_up(self) -> Backup:
-        for attempt in self._attempts("no backup is complete"):
-            began = time.time()
-            if made := self._ctl("backup", "create", URL, "--id", f"attempt-{attempt}", seconds=PATIENCE_SECONDS):
-                break
-        assert made and made["cutMs"], f"a complete backup is no cut: {made}"
-        print(f"backup {made['backup']} is complete after {time.time() - began:.0f} s", flush=True)
-        return Backup(made["backup"], began, time.time(), made["cutMs"] / 1000)
+        return next(filter(None, (self._try_backup(f"calm-{attempt}") for attempt in self._attempts("no backup is complete"))))
+
+    def back_up_under_faults(self, injector: Injector) -> list[Backup]:
+        """Begins a backup with each fault, unless one is running. Returns the complete ones."""
+        complete: list[Backup] = []
+        begun = 0
+        while len(complete) < BACKUPS_UNDER_FAULTS_MAX and injector.await_next_fault():
+            begun += 1
+            if backup := self._try_backup(f"under-faults-{begun}"):
+                complete.append(backup)
+        print(f"{len(complete)} of {begun} backups that began under faults are complete", flush=True)
+        return complete
 
 
 class Judge:
@@ -215,7 +246,7 @@ class Judge:
 @dataclasses.dataclass
 class Outcome:
     judge: Judge
-    backup: Backup
+    backups: list[Backup]
     earliest: float
     ended: float  # When the last transfer was acknowledged.
 
@@ -228,11 +259,12 @@ def run_bank(arguments: argparse.Namespace, injector: Injector, proxy: FailingPr
         running = [pool.submit(bank.run, client) for client in clients]
         try:
             administrator.start_log()
-            # A backup needs all partitions, and the faults leave too few pauses for that. The first base is made meanwhile.
-            backup = administrator.back_up()
+            # Under faults, no backup has to complete. The first base is made meanwhile.
+            backups = [administrator.back_up()]
             earliest = administrator.await_log("the log gets no base", lambda log: log["current"])["window"][0]["earliestMs"] / 1000
             injector.begin_faults()
             threading.Thread(target=cause_outages, args=(proxy, arguments.seed, injector.healed), daemon=True).start()
+            backups += administrator.back_up_under_faults(injector)
             injector.healed.wait()
         finally:
             bank.ended.set()
@@ -245,11 +277,11 @@ def run_bank(arguments: argparse.Namespace, injector: Injector, proxy: FailingPr
     injector.check_faults()
     assert len(log["window"]) == 1 and log["current"], f"the log has a hole, although no disk was full: {log}"
     assert log["window"][0]["latestMs"] / 1000 <= time.time() + CLOCK_ERROR_SECONDS, f"a wrong clock has moved the stamps: {log}"
-    return Outcome(judge, backup, earliest, ended)
+    return Outcome(judge, backups, earliest, ended)
 
 
 def restore_all(arguments: argparse.Namespace, outcome: Outcome) -> None:
-    judge, backup, draw = outcome.judge, outcome.backup, random.Random(f"{arguments.seed} times")
+    judge, draw = outcome.judge, random.Random(f"{arguments.seed} times")
     with Cluster(arguments.binaries, [f"127.0.0.{number}" for number in (1, 2, 3)], partitions=16, options=WITH_DYNAMODB) as cluster:
         client = TableClient(cluster.nodes[0].address)
 
@@ -259,7 +291,8 @@ def restore_all(arguments: argparse.Namespace, outcome: Outcome) -> None:
             return client.scan(TableName=name, ConsistentRead=True), done["cutMs"] / 1000
 
         judge.check("the latest time", *restore("bank", "--at", "latest"), all_before=outcome.ended)
-        judge.check(f"backup {backup.id}", restore("from-backup", backup.id)[0], backup.cut, backup.began, backup.ended)
+        for backup in outcome.backups:
+            judge.check(f"backup {backup.id}", restore(f"from-{backup.id}", backup.id)[0], backup.cut, backup.began, backup.ended)
         # One in each twentieth of the window, so that no long fault is missed.
         for number in range(RESTORES):
             moment = round(outcome.earliest + (number + draw.random()) / RESTORES * (outcome.ended - outcome.earliest), 3)
@@ -290,7 +323,8 @@ def main() -> int:
         print(f"all nodes are erased; requests to S3: {dict(proxy.fates)}", flush=True)
         restore_all(arguments, outcome)
     assert not outcome.judge.wrong, "\n".join(outcome.judge.wrong)
-    print(f"{RESTORES} random times, the latest time and a backup balance; their times are off by at most {outcome.judge.greatest_error:.3f} s")
+    restored = f"{RESTORES} random times, the latest time and {len(outcome.backups)} backups"
+    print(f"{restored} balance; their times are off by at most {outcome.judge.greatest_error:.3f} s")
     shutil.rmtree(folder)
     return 0
 
