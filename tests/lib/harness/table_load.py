@@ -38,7 +38,8 @@ class TableLoad:
         self._threads: list[threading.Thread] = []
 
     def start(self, addresses: Sequence[str], pause: float) -> None:
-        """One client for each address, which pauses so many seconds between writes."""
+        """One client for each address, which pauses so many seconds between writes. May follow `stop`."""
+        self._ended.clear()
         self._threads = [threading.Thread(target=self._write, args=(address, pause), daemon=True) for address in addresses]
         for thread in self._threads:
             thread.start()
