@@ -3,12 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/locale/encoding_utf.hpp>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
-#include <optional>
-#include <utility>
 
 #include "common/base/text.h"
 
@@ -16,31 +13,6 @@ namespace dynamo {
 namespace {
 
 constexpr std::string_view kUtf8Mark = "\xEF\xBB\xBF";
-constexpr std::string_view kUtf16Marks[] = {"\xFF\xFE", "\xFE\xFF"};
-
-// True if the low byte comes first; nullopt if `bytes` is not UTF-16. Without a byte-order mark, the
-// zero byte of the first character decides (YAML 1.2, section 5.2).
-std::optional<bool> IsLittleUtf16(std::string_view bytes) {
-  if (bytes.starts_with(kUtf16Marks[0])) return true;
-  if (bytes.starts_with(kUtf16Marks[1])) return false;
-  if (bytes.size() < 2 || (bytes[0] == 0) == (bytes[1] == 0)) return std::nullopt;
-  return bytes[1] == 0;
-}
-
-Result<std::string> FromUtf16(std::string_view bytes, bool little, const std::string& name) {
-  std::u16string units;
-  for (size_t i = 0; i + 1 < bytes.size(); i += 2) {
-    const auto low = static_cast<unsigned char>(bytes[little ? i : i + 1]);
-    const auto high = static_cast<unsigned char>(bytes[little ? i + 1 : i]);
-    units.push_back(static_cast<char16_t>(low | high << 8));
-  }
-  try {
-    if (bytes.size() % 2 == 0) return boost::locale::conv::utf_to_utf<char>(units, boost::locale::conv::stop);
-  } catch (const boost::locale::conv::conversion_error&) {
-    // Reported below.
-  }
-  return Fail(Errc::kInvalidArgument, name + ": truncated or invalid UTF-16: save the file as UTF-8");
-}
 
 // Converts CR LF, the line ends of Windows, and CR to \n.
 std::string WithPlainLineEnds(std::string_view text) {
@@ -72,21 +44,25 @@ Result<std::string> ReadSmallFile(const std::string& path, size_t bytes_max) {
   return text;
 }
 
+bool IsUtf16(std::string_view bytes) {
+  if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) return true;
+  return bytes.size() >= 2 && (bytes[0] == 0) != (bytes[1] == 0);
+}
+
+Result<std::string_view> Utf8Text(std::string_view bytes, std::string_view name, uint64_t first_line) {
+  if (first_line == 1) {
+    if (IsUtf16(bytes)) return Fail(Errc::kInvalidArgument, fmt::format("{} is UTF-16; save it as UTF-8", name));
+    if (bytes.starts_with(kUtf8Mark)) bytes.remove_prefix(kUtf8Mark.size());
+  }
+  const size_t wrong = FindInvalidUtf8(bytes);
+  if (wrong == std::string_view::npos) return bytes;
+  const auto lines_before = std::ranges::count(WithPlainLineEnds(bytes.substr(0, wrong)), '\n');
+  return Fail(Errc::kInvalidArgument, fmt::format("{}:{} is not UTF-8; save the file as UTF-8", name,
+                                                  first_line + static_cast<uint64_t>(lines_before)));
+}
+
 Result<std::string> DecodeText(std::string_view bytes, const std::string& name) {
-  std::string decoded;
-  if (const auto little = IsLittleUtf16(bytes)) {
-    auto text = FromUtf16(bytes, *little, name);
-    if (!text) return text;
-    decoded = std::move(*text);
-    bytes = decoded;
-  }
-  if (bytes.starts_with(kUtf8Mark)) bytes.remove_prefix(kUtf8Mark.size());
-  if (const size_t wrong = FindInvalidUtf8(bytes); wrong != std::string_view::npos) {
-    return Fail(Errc::kInvalidArgument, fmt::format("{}:{}: is not UTF-8: byte 0x{:02x}; save the file as UTF-8", name,
-                                                    std::ranges::count(bytes.substr(0, wrong), '\n') + 1,
-                                                    static_cast<unsigned char>(bytes[wrong])));
-  }
-  return WithPlainLineEnds(bytes);
+  return Utf8Text(bytes, name).map(WithPlainLineEnds);
 }
 
 Result<std::string> ReadToken(const std::string& path) {

@@ -17,6 +17,8 @@ namespace {
 // The end of one marker directly followed by the next one.
 constexpr std::string_view kJoined = "----------BEGIN ";
 
+constexpr char kIsUtf16[] = "is UTF-16; save it as UTF-8";
+
 // Keeps OpenSSL from asking for a password on the terminal.
 int NoPassword(char*, int, int, void*) { return 0; }
 
@@ -55,6 +57,7 @@ size_t CountMarkers(std::string_view text) {
 Result<std::vector<openssl::Certificate>> ReadCertificates(std::string_view pem) {
   const auto refuse = [](std::string why) { return Fail(Errc::kInvalidArgument, std::move(why)); };
   if (IsDer(pem)) return refuse("is in DER format: convert it to PEM with openssl x509 -inform DER");
+  if (IsUtf16(pem)) return refuse(kIsUtf16);
   const std::string text = PlainPem(pem);
   const openssl::Memory in = openssl::Reading(text);
   std::vector<openssl::Certificate> out;
@@ -76,6 +79,7 @@ Result<std::vector<openssl::Certificate>> ReadCertificates(std::string_view pem)
 }
 
 Result<openssl::Key> ReadPrivateKey(std::string_view pem) {
+  if (IsUtf16(pem)) return Fail(Errc::kInvalidArgument, kIsUtf16);
   const std::string text = PlainPem(pem);
   const openssl::Memory in = openssl::Reading(text);
   ERR_clear_error();

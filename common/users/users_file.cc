@@ -38,6 +38,9 @@ bool IsUnexpandedVariable(std::string_view text) {
           text.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_", 1) == std::string_view::npos);
 }
 
+// U+0300 to U+033F, as text that is copied from a PDF file or a file name of macOS can have them.
+bool HasSeparateAccent(std::string_view utf8) { return utf8.find('\xCC') != std::string_view::npos; }
+
 // Parses one file; its name is part of the error messages.
 class Reader {
  public:
@@ -196,6 +199,10 @@ class Reader {
     if (IsUnexpandedVariable(seen)) {
       Doubt(user["password"],
             "password: looks like a variable, but the node expands none and takes the text itself as the password");
+    }
+    if (HasSeparateAccent(seen)) {
+      Doubt(user["password"],
+            "password: has an accent as a separate character, which keyboards do not send; type it again");
     }
     const auto spaces = [](std::string_view part) { return static_cast<size_t>(std::ranges::count(part, ' ')); };
     if (text->size() - seen.size() == spaces(*text) - spaces(seen)) return text;

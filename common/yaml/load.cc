@@ -170,6 +170,12 @@ Result<YAML::Node> LoadYaml(std::string_view bytes, const std::string& file) {
     if (error.msg == YAML::ErrorMsg::EOF_IN_SCALAR) {
       return Fail(YamlErrorAt(file, error.mark, "the file ends within quotes; a closing quote is missing"));
     }
+    if (error.msg == YAML::ErrorMsg::UNKNOWN_TOKEN) {
+      return Fail(YamlErrorAt(file, error.mark,
+                              "a name or value begins with a character that YAML reserves, such as ` or @; remove it, "
+                              "or put the text in quotes" +
+                                  HintAtTabs(*text)));
+    }
     // After a colon the parser quotes the file, which may be a part of a password.
     return Fail(YamlErrorAt(file, error.mark, error.msg.substr(0, error.msg.find(": ")) + HintAtTabs(*text)));
   }

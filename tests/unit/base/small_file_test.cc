@@ -14,26 +14,23 @@ namespace {
 using testing::HasSubstr;
 using namespace std::string_literals;
 
-TEST(DecodeText, DecodesTheEncodingsOfCommonEditors) {
+TEST(DecodeText, SkipsTheMarkOfUtf8AndAcceptsAllLineEnds) {
   const std::string text = "name: M\u00fc\nzone: b\n";
-  for (const std::string& saved : {text, "\ufeff" + text, "name: M\u00fc\r\nzone: b\r\n"s, "name: M\u00fc\rzone: b\r"s,
-                                   "\xff\xfen\0a\0m\0e\0:\0 \0M\0\xfc\0\r\0\n\0z\0o\0n\0e\0:\0 \0b\0\n\0"s,
-                                   "\xfe\xff\0n\0a\0m\0e\0:\0 \0M\0\xfc\0\n\0z\0o\0n\0e\0:\0 \0b\0\n"s,
-                                   "n\0a\0m\0e\0:\0 \0M\0\xfc\0\n\0z\0o\0n\0e\0:\0 \0b\0\n\0"s}) {
+  for (const std::string& saved : {text, "\ufeff" + text, "name: M\u00fc\r\nzone: b\r\n"s, "name: M\u00fc\rzone: b\r"s})
     EXPECT_EQ(*DecodeText(saved, "f"), text);
-  }
   EXPECT_EQ(*DecodeText("", "f"), "");
 }
 
+TEST(DecodeText, RefusesUtf16WithOrWithoutAMark) {
+  for (const std::string& saved : {"\xff\xfen\0:\0"s, "\xfe\xff\0n\0:"s, "n\0:\0"s, "\0n\0:"s})
+    EXPECT_EQ(DecodeText(saved, "node.yaml").error().message, "node.yaml is UTF-16; save it as UTF-8");
+}
+
 TEST(DecodeText, NamesTheLineThatIsNotUtf8) {
-  EXPECT_THAT(DecodeText("zone: b\nname: M\xfcnchen\n", "node.yaml").error().message,
-              HasSubstr("node.yaml:2: is not UTF-8: byte 0xfc"));
-  EXPECT_THAT(DecodeText("\xff\xfe"
-                         "a",
-                         "node.yaml")
-                  .error()
-                  .message,
-              HasSubstr("node.yaml: truncated or invalid UTF-16"));
+  for (const std::string end : {"\n", "\r\n", "\r"}) {
+    EXPECT_EQ(DecodeText("zone: b" + end + "name: M\xfcnchen", "node.yaml").error().message,
+              "node.yaml:2 is not UTF-8; save the file as UTF-8");
+  }
 }
 
 TEST(PasswordIn, ReturnsTheFirstLine) {
@@ -66,6 +63,7 @@ TEST_F(SmallFileTest, ReadsATokenFromASingleLine) {
                                   {"\r\n"s, "contains no token"},
                                   {"new\nold\n"s, "several lines"},
                                   {"t\xfc"s, "not UTF-8"},
+                                  {"\xff\xfet\0"s, "is UTF-16"},
                                   {"t\x01x"s, "control character"}}) {
     const auto token = ReadToken(Write(text));
     ASSERT_FALSE(token.has_value()) << text;

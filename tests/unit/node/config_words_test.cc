@@ -106,10 +106,11 @@ TEST(ConfigWords, StripsBlanksAndQuotesAroundNames) {
   EXPECT_THAT(FakeInvocation().With({"--name", "M\xfcnchen"}).ErrorText(), HasSubstr("--name: is not UTF-8"));
 }
 
-TEST(ConfigWords, ReadsUtf8AndUtf16Files) {
-  EXPECT_THAT(FakeInvocation().File("zone: a\nname: M\xfcnchen\n").ErrorText(), HasSubstr("node.yaml:2: is not UTF-8"));
+TEST(ConfigWords, ReadsOnlyUtf8Files) {
+  EXPECT_THAT(FakeInvocation().File("zone: a\nname: M\xfcnchen\n").ErrorText(), HasSubstr("node.yaml:2 is not UTF-8"));
   EXPECT_EQ(FakeInvocation().File("\ufeffname: M\u00fcnchen\r\n").Config().name, "M\u00fcnchen");
-  EXPECT_EQ(FakeInvocation().File(std::string("\xff\xfez\0o\0n\0e\0:\0 \0\xfc\0", 16)).Config().zone, "\u00fc");
+  EXPECT_THAT(FakeInvocation().File(std::string("\xff\xfez\0o\0n\0e\0:\0 \0\xfc\0", 16)).ErrorText(),
+              HasSubstr("node.yaml is UTF-16; save it as UTF-8"));
 }
 
 TEST(ConfigWords, AcceptsKeywordsInAnyCaseAndYamlBooleans) {

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/tls/pem.h"
 #include "common/tls/tls_context.h"
 #include "tests/lib/tls/test_authority.h"
 #include "tests/unit/tls/handshake.h"
@@ -105,6 +106,12 @@ TEST_F(TlsContextTest, ReadsConcatenatedAuthoritiesInAnyFormatting) {
     trusting.authorities = theirs.authorities = pem;
     EXPECT_TRUE(ShakeHands(trusting, theirs).ok()) << pem;
   }
+}
+
+TEST(Pem, NamesUtf16) {
+  const std::string saved("\xff\xfe-\0-\0", 6);
+  EXPECT_EQ(ReadCertificates(saved).error().message, "is UTF-16; save it as UTF-8");
+  EXPECT_EQ(ReadPrivateKey(saved).error().message, "is UTF-16; save it as UTF-8");
 }
 
 TEST_F(TlsContextTest, RejectsADamagedCertificateAnywhereInTheFile) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/users/password.h"
+#include "tests/unit/tools/scripted_node.h"
 #include "tools/dynamoctl/commands.h"
 
 namespace dynamo::ctl {
@@ -26,19 +27,19 @@ TEST(HashPassword, PrintsAValidHashOfTheFirstLine) {
   EXPECT_TRUE(IsPassword(*hash, "open sesame"));
 }
 
-TEST(HashPassword, ReadsByteOrderMarksUtf16AndCarriageReturns) {
-  for (const std::string& typed : {std::string("\ufeffopen sesame\r\n"), std::string("\xff\xfeo\0k\0\r\0\n\0", 10)}) {
-    std::istringstream in(typed);
-    std::ostringstream out, err;
-    ASSERT_EQ(ctl::Run({"hash-password", "--iterations", "1000"}, in, out, err), 0) << err.str();
-    const auto hash = ParsePasswordHash(out.str().substr(0, out.str().size() - 1));
-    ASSERT_TRUE(hash);
-    EXPECT_TRUE(IsPassword(*hash, typed.size() == 10 ? "ok" : "open sesame"));
-  }
-  std::istringstream in("gr\xfcn\n");
-  std::ostringstream out, err;
-  EXPECT_EQ(ctl::Run({"hash-password"}, in, out, err), 2);
-  EXPECT_THAT(err.str(), HasSubstr("not UTF-8"));
+TEST(HashPassword, SkipsAByteOrderMarkAndACarriageReturn) {
+  const Outcome hashed = Ctl({"hash-password", "--iterations", "1000"}, "\ufeffopen sesame\r\n");
+  ASSERT_EQ(hashed.code, 0) << hashed.err;
+  const auto hash = ParsePasswordHash(hashed.out.substr(0, hashed.out.size() - 1));
+  ASSERT_TRUE(hash);
+  EXPECT_TRUE(IsPassword(*hash, "open sesame"));
+}
+
+TEST(HashPassword, RefusesOtherEncodingsThanUtf8) {
+  const Outcome windows = Ctl({"hash-password"}, "gr\xfcn\n");
+  EXPECT_EQ(windows.code, 2);
+  EXPECT_THAT(windows.err, HasSubstr("not UTF-8"));
+  EXPECT_THAT(Ctl({"hash-password"}, std::string("\xff\xfeo\0k\0", 6)).err, HasSubstr("is UTF-16"));
 }
 
 TEST(HashPassword, RejectsAnEmptyPassword) {

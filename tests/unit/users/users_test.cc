@@ -176,7 +176,8 @@ TEST(Users, AcceptsTheOutputOfYaml11Tools) {
       "  - permissions: [RIAK_KV.GET]\r\n    true: any\r\n");
   ASSERT_NE(users.Find("app"), nullptr);
   EXPECT_TRUE(users.Find("app")->May(Permission::kGet, {"default", "b"}));
-  EXPECT_THAT(ErrorOf("users:\n- name: a\n  password: gr\xfcn\n"), HasSubstr("users.yaml:3: is not UTF-8"));
+  EXPECT_THAT(ErrorOf("users:\n- name: a\n  password: gr\xfcn\n"), HasSubstr("users.yaml:3 is not UTF-8"));
+  EXPECT_THAT(ErrorOf(std::string("\xff\xfeu\0s\0", 6)), HasSubstr("users.yaml is UTF-16; save it as UTF-8"));
   EXPECT_THAT(
       ErrorOf("users:\n- name: a\n  password: p\n  grants:\n  - {permissions: [riak_kv.get], on: any, true: any}\n"),
       HasSubstr("given twice"));
@@ -194,6 +195,16 @@ TEST(Users, ErrorsMentionATabInTheIndentation) {
   EXPECT_THAT(ErrorOf("users:\n  - name: a\n\tpassword: p\n"), HasSubstr("line 3 is indented with a tab"));
   EXPECT_THAT(ErrorOf("users:\n\t- name: a\n"), HasSubstr("line 2 is indented with a tab"));
   EXPECT_THAT(ErrorOf("users: [\n"), ::testing::Not(HasSubstr("tab")));
+}
+
+TEST(Users, ErrorsExplainACharacterThatYamlReserves) {
+  EXPECT_THAT(ErrorOf("```yaml\nusers: []\n"), HasSubstr("users.yaml:1: a name or value begins with a character"));
+}
+
+TEST(Users, DoubtsAPasswordWithASeparateAccent) {
+  EXPECT_THAT(Users::Parse("users: [{name: a, password: gru\u0308n}]", "f")->doubts(),
+              testing::ElementsAre(HasSubstr("accent")));
+  EXPECT_TRUE(Users::Parse("users: [{name: a, password: gr\u00fcn}]", "f")->doubts().empty());
 }
 
 TEST(Users, WarnsAboutNamesThatLookLikeAll) {

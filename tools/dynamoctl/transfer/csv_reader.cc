@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "common/base/text.h"
 
@@ -152,13 +153,9 @@ Result<bool> CsvReader::Next(std::vector<std::string>* fields) {
     line_ = next_line_;
     size_t end = at_;
     const Status read = ReadRow(&end, fields);
+    if (failure_) return Fail(*failure_);
     if (!read && end < text_.size()) suspect_until_ = line_ + LinesUpTo(end);
     Pass(read ? end : text_.find('\n', at_) + 1);
-    if (!unreadable_.empty() && unreadable_.front().first < next_line_) {
-      const Error error = std::move(unreadable_.front().second);
-      unreadable_.pop_front();
-      return Fail(error);
-    }
     if (!read) return Fail(read.error());
   } while (IsEmpty(*fields));
   // Spreadsheets omit empty fields at the end of a row, or add some.
@@ -176,15 +173,11 @@ bool CsvReader::Fill() {
   if (lines_ == nullptr || failure_) return false;
   std::string line;
   const auto more = lines_->Next(&line);
-  if (!more && ConcernsOneLine(more.error())) {
-    unreadable_.emplace_back(lines_->number(), more.error());
-    line.clear();
-  } else if (!more) {
+  if (!more) {
     failure_ = more.error();
     return false;
-  } else if (!*more) {
-    return false;
   }
+  if (!*more) return false;
   text_.append(line).append("\n");
   return true;
 }

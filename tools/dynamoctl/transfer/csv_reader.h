@@ -3,11 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "common/base/result.h"
@@ -37,9 +35,11 @@ class CsvReader {
   // The position of a column, in any letter case unless several differ in it only. kInvalidArgument: there is none.
   Result<size_t> Find(std::string_view name) const;
 
-  // Reads the next row, with a field for each column; false: there is none. kInvalidArgument with a message that begins
-  // with "line": the row is wrong; the next call goes on with the line after its first one.
+  // Reads the next row, with a field for each column; false: there is none. Unless failed(), an error means that the
+  // row is wrong, and the next call goes on with the line after its first one.
   Result<bool> Next(std::vector<std::string>* fields);
+  // Whether a line could not be read, which ends the table.
+  bool failed() const { return failure_.has_value(); }
   uint64_t line() const { return line_; }  // The first of the last row.
 
   // Rows with fewer fields than columns, since some spreadsheets omit empty ones at the end.
@@ -85,9 +85,8 @@ class CsvReader {
   std::string text_;  // Lines, each with a \n.
   size_t at_ = 0;     // Of the first line that is not read yet.
   uint64_t next_line_ = 1, line_ = 0;
-  uint64_t suspect_until_ = 0;                         // Up to this line, a field of a wrong row could go on.
-  std::deque<std::pair<uint64_t, Error>> unreadable_;  // Lines, which are empty in the text.
-  std::optional<Error> failure_;                       // Why there are no more lines.
+  uint64_t suspect_until_ = 0;    // Up to this line, a field of a wrong row could go on.
+  std::optional<Error> failure_;  // Why there are no more lines.
   uint64_t short_rows_ = 0, first_short_line_ = 0;
   uint64_t doubts_ = 0;       // Doubtful fields.
   uint64_t escape_line_ = 0;  // Of the first escape.

@@ -42,7 +42,7 @@ namespace {
 namespace json = boost::json;
 
 struct ImportArguments {
-  std::string source, existing = "keep", into, type, bucket;
+  std::string source, existing = "keep", into, type, bucket, encoding;
   TableArguments table;
   TableTransfer dynamodb;
   std::string source_user, source_password_file;
@@ -171,7 +171,7 @@ Status ImportExport(const ImportArguments& arguments, LineReader& lines, const R
   bool found = arguments.type.empty() && arguments.bucket.empty();
   for (bool first = true;;) {
     const auto more = lines.Next(&text);
-    if (!more && !ConcernsOneLine(more.error())) return Fail(more.error());
+    if (!more && (first || lines.failed())) return Fail(more.error());
     if (more && !*more && first) return Fail(Errc::kInvalidArgument, "the file is empty");
     if (more && !*more) break;
     if (more && Trimmed(text).empty()) continue;
@@ -222,16 +222,13 @@ Status ImportFile(const Settings& settings, const ImportArguments& arguments, Im
         Errc::kInvalidArgument,
         fmt::format("{} is a Redis snapshot: load it into a redis-server, then import redis://HOST", arguments.source));
   }
-  LineReader lines(in);
-  const ReadShare share(arguments.source);
-  const Status read = arguments.table.key.empty()
-                          ? ImportExport(arguments, lines, share, importer)
-                          : ImportRows(arguments.table, lines, [&] { return share.Of(lines); }, importer);
-  if (lines.windows_line() > 0) {
-    importer.Report(
-        fmt::format("The file was read as Windows-1252; check the characters of line {}.", lines.windows_line()));
+  LineReader lines(in, in == &file ? arguments.source : "standard input");
+  if (!arguments.encoding.empty()) {
+    if (Status set = lines.SetEncoding(arguments.encoding); !set) return set;
   }
-  return read;
+  const ReadShare share(arguments.source);
+  if (arguments.table.key.empty()) return ImportExport(arguments, lines, share, importer);
+  return ImportRows(arguments.table, lines, [&] { return share.Of(lines); }, importer);
 }
 
 Status ImportStore(const ImportArguments& arguments, const admin::Endpoint& source, Importer& importer) {
@@ -413,8 +410,12 @@ Status ImportIntoTable(const Settings& settings, const ImportArguments& argument
 }
 
 Status Import(const Settings& settings, ImportArguments arguments) {
-  if ((arguments.table.key.empty() && IsTableSource(arguments.source)) || !arguments.dynamodb.table.empty())
-    return ImportIntoTable(settings, arguments);
+  const bool of_table =
+      (arguments.table.key.empty() && IsTableSource(arguments.source)) || !arguments.dynamodb.table.empty();
+  const bool of_server = IsStore(arguments.source) || arguments.source.find("://") != std::string::npos;
+  if (!arguments.encoding.empty() && (of_table || of_server))
+    return Fail(Errc::kInvalidArgument, "--encoding is only for CSV and for the file of an export");
+  if (of_table) return ImportIntoTable(settings, arguments);
   if (arguments.dynamodb.rate > 0) return Fail(Errc::kInvalidArgument, "--rate is only for tables");
   if (arguments.dynamodb.ignores_order) return Fail(Errc::kInvalidArgument, "--ignore-order is only for tables");
   auto redis = ParseRedisUrl(arguments.source);
@@ -459,7 +460,9 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command->add_option("--type", arguments->type,
                       "Bucket type to read; default: all types from a file, the type 'default' from a node");
   command->add_option("--bucket", arguments->bucket, "Bucket to read; default: all buckets");
-  for (const char* selection : {"--into", "--type", "--bucket"}) RefuseEmpty(command->get_option(selection));
+  command->add_option("--encoding", arguments->encoding,
+                      "Encoding of the file, such as windows-1252 or UTF-16; iconv -l lists the names; default: UTF-8");
+  for (const char* name : {"--into", "--type", "--bucket", "--encoding"}) RefuseEmpty(command->get_option(name));
   command->add_option("--key", arguments->table.key,
                       "Name of the key column; the file is then read as CSV with a header");
   command->add_option(

@@ -57,6 +57,32 @@ class RepeatedKeys {
   std::string first_;
 };
 
+// Finds keys that the author of a table has hardly meant as they are. Their rows are imported all the same.
+class DoubtfulKeys {
+ public:
+  void Add(const std::string& key, uint64_t line) {
+    const std::string_view word = Trimmed(key);
+    if (word.size() != key.size() && padded_++ == 0) first_padded_line_ = line;
+    const bool is_total = SameWord(word, "total") || SameWord(word, "grand total") || SameWord(word, "sum");
+    total_line_ = is_total ? line : 0;
+  }
+  void ReportTo(Importer& importer) const {
+    if (padded_ > 0) {
+      importer.Report(fmt::format("{} white space around the key (first on line {}), which became part of the key.",
+                                  CountText(padded_, "row has", "rows have"), first_padded_line_));
+    }
+    if (total_line_ > 0) {
+      importer.Report(fmt::format(
+          "Line {} looks like a row of totals, but was imported like the others; if it is one, delete its key.",
+          total_line_));
+    }
+  }
+
+ private:
+  uint64_t padded_ = 0, first_padded_line_ = 0;
+  uint64_t total_line_ = 0;  // Of the last row; 0: it is an ordinary one.
+};
+
 // Removes an element of 'milk', 'it''s', 12} from the front. nullopt: malformed.
 std::optional<std::string> TakeElement(std::string_view* rest) {
   std::string element;
@@ -102,6 +128,7 @@ class RowImport {
     if (fields[key_].empty()) return empty(key_);
     const std::string& text = value_ ? fields[*value_] : fields[key_];
     if (!arguments_.datatype.empty() && text.empty()) return empty(*value_);
+    doubtful_.Add(fields[key_], table_.line());
     if (arguments_.datatype.ends_with("set")) return AddElements(where, fields[key_], text);
     StoredObject object;
     object.name.key = fields[key_];
@@ -115,7 +142,9 @@ class RowImport {
       int64_t number = 0;
       const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
       if (error != std::errc() || end != digits.data() + digits.size()) {
-        return importer_.AddFailure(where, fmt::format("\"{}\" is not a whole number, which a counter requires", text));
+        return importer_.AddFailure(
+            where,
+            fmt::format("\"{}\" is not a whole number, which a counter requires; write it like 1234 or -7", text));
       }
       object.data = number;
     }
@@ -126,6 +155,7 @@ class RowImport {
   Status Finish() {
     Status state = AddSet();
     repeated_.ReportTo(importer_, arguments_.datatype.empty() && !arguments_.of_redis && !arguments_.consistent);
+    doubtful_.ReportTo(importer_);
     if (has_unnamed_) importer_.Report("Values in unnamed columns were ignored.");
     if (table_.short_rows() > 0) {
       importer_.Report(
@@ -183,6 +213,7 @@ class RowImport {
   const std::optional<size_t> value_;
   Importer& importer_;
   RepeatedKeys repeated_;
+  DoubtfulKeys doubtful_;
   bool has_unnamed_ = false;
   StoredObject set_;  // Of the last rows; without a key: there is none.
   std::string set_where_;
@@ -208,7 +239,7 @@ Status ImportRows(const TableArguments& arguments, LineReader& lines, const std:
   for (;;) {
     const auto more = table.Next(&fields);
     if (more && !*more) return rows.Finish();
-    if (!more && !ConcernsOneLine(more.error())) return Fail(more.error());
+    if (!more && table.failed()) return Fail(more.error());
     importer.progress().Step(share());
     if (Status added = more ? rows.Add(fields) : importer.AddFailure("", more.error().message); !added) return added;
   }

@@ -19,7 +19,7 @@ using ::testing::StartsWith;
 // The rows of a table with the key column "id", each with its fields in brackets, and the errors in between.
 std::vector<std::string> Read(const std::string& text, CsvOptions options = {}) {
   std::istringstream in(text);
-  LineReader lines(&in);
+  LineReader lines(&in, "f");
   CsvReader table(&lines, options);
   if (Status found = table.FindHeader("id"); !found) return {found.error().message};
   std::vector<std::string> out, fields;
@@ -27,6 +27,7 @@ std::vector<std::string> Read(const std::string& text, CsvOptions options = {}) 
     const auto more = table.Next(&fields);
     if (more && !*more) return out;
     out.push_back(more ? fmt::format("[{}]", fmt::join(fields, "][")) : more.error().message);
+    if (table.failed()) return out;
   }
 }
 
@@ -105,7 +106,7 @@ TEST(CsvReader, BlanksBelongToAFieldUnlessTheyAlignTheTable) {
 
 TEST(CsvReader, CountsShortRows) {
   std::istringstream in("id,name,remark\n1,a\n2,b,c\n3,d\n4,e,f,,\n");
-  LineReader lines(&in);
+  LineReader lines(&in, "f");
   CsvReader table(&lines);
   ASSERT_TRUE(table.FindHeader("id"));
   std::vector<std::string> fields;
@@ -114,9 +115,13 @@ TEST(CsvReader, CountsShortRows) {
   EXPECT_EQ(table.first_short_line(), 2u);
 }
 
-TEST(CsvReader, ALineThatCannotBeReadIsNamedAtItsPlace) {
-  EXPECT_THAT(Read("id,name\n1,K\xc3\xb6ln\n2,K\xf6ln\n3,a\n"),
-              ElementsAre("[1][K\xc3\xb6ln]", StartsWith("line 3: is not UTF-8"), "[3][a]"));
+TEST(CsvReader, ALineThatIsNotUtf8EndsTheTable) {
+  EXPECT_THAT(Read("id,name\n1,Kiel\n2,K\xf6ln\n3,a\n"), ElementsAre(StartsWith("f:3 is not UTF-8")));
+  // Behind the part that shows the dialect, and within a field whose lines must not become rows.
+  const std::string first = "id,name\n" + Rows(1, 4200, "," + std::string(1000, 'x'));
+  const std::vector<std::string> rows = Read(first + "a,\"Kiel\nb,Bonn\nK\xf6ln\"\nc,Ulm\n");
+  EXPECT_EQ(rows.size(), 4201u);
+  EXPECT_THAT(rows.back(), StartsWith("f:4204 is not UTF-8"));
 }
 
 // Longer than the part that shows the dialect.

@@ -367,11 +367,12 @@ TEST_F(TransferTest, MissingLinesOfAnExportAreReported) {
 TEST_F(TransferTest, WrongLinesAreNamedAndTheOthersImported) {
   from_.objects[{"siblings", "carts", "ann"}] = {Text("milk")};
   std::string text = Export({"--type", "siblings"}).out;
-  text.insert(text.find('\n') + 1, "{\"type\":\"siblings\"}\n{\n");
+  text.insert(text.find('\n') + 1, "{\"type\":\"siblings\"}\n{\n\xf6\n");
   const Outcome part = Import({"-"}, text);
   EXPECT_EQ(part.code, 1);
   EXPECT_THAT(part.err, HasSubstr("line 2: \"bucket\" is missing"));
   EXPECT_THAT(part.err, HasSubstr("line 3: expected one JSON document per line"));
+  EXPECT_THAT(part.err, HasSubstr("standard input:4 is not UTF-8"));
   EXPECT_EQ(to_.objects, from_.objects);
   EXPECT_THAT(Import({"-"}, "id;name\n1;Ann\n").err, HasSubstr("--key"));
   EXPECT_THAT(Import({"-"}, "{\"format\":\"dynamo-export\",\"version\":2}\n").err, HasSubstr("a later release"));
@@ -390,13 +391,37 @@ TEST_F(TransferTest, CsvInAnyFormGivesTheSameObjects) {
   std::string old_mac = "People of 2026;;\n" + utf8;
   std::erase(old_mac, '\r');
   std::ranges::replace(old_mac, '\n', '\r');
-  for (const std::string& text : {utf8, "\xef\xbb\xbf" + utf8, windows, utf16, old_mac}) {
+  for (const auto& [text, encoding] : {std::pair(utf8, ""),
+                                       {"\xef\xbb\xbf" + utf8, ""},
+                                       {old_mac, ""},
+                                       {windows, "windows-1252"},
+                                       {utf16, "UTF-16"}}) {
     to_.objects.clear();
-    const Outcome done = Import({"-", "--into", "siblings/people", "--key", "ID "}, text);
+    std::vector<std::string> words{"-", "--into", "siblings/people", "--key", "ID "};
+    if (*encoding != '\0') {
+      EXPECT_THAT(Import(words, text).err, HasSubstr("--encoding"));
+      EXPECT_TRUE(to_.objects.empty());
+      words.insert(words.end(), {"--encoding", encoding});
+    }
+    const Outcome done = Import(words, text);
     EXPECT_EQ(done.out, "Imported 2 objects\n") << done.err;
     EXPECT_EQ(to_.objects[one], (Siblings{{"application/json", R"({"Name":"Jörg","Town":"Köln; Deutz"})", {}}}));
     EXPECT_EQ(to_.objects[two], (Siblings{{"application/json", R"({"Name":"said \"hi\"","Town":""})", {}}}));
   }
+}
+
+TEST_F(TransferTest, DoubtfulKeysOfCsvAreImportedAndNamed) {
+  const std::vector<std::string> csv{"-", "--into", "siblings/people", "--key", "id"};
+  const Outcome done = Import(csv, "id,visits\nann,1\nbob ,2\nTotal,3\n");
+  EXPECT_EQ(done.out, "Imported 3 objects\n");
+  EXPECT_THAT(done.err, HasSubstr("1 row has white space around the key (first on line 3)"));
+  EXPECT_THAT(done.err, HasSubstr("Line 4 looks like a row of totals"));
+  EXPECT_EQ(Import(csv, "id,visits\nsum,1\ncy,2\n").err, "");
+}
+
+TEST_F(TransferTest, OnlyFilesHaveAnEncoding) {
+  for (const std::string& source : {"http://" + from_.endpoint(), "redis://" + from_.endpoint()})
+    EXPECT_THAT(Import({source, "--encoding", "UTF-16"}).err, HasSubstr("--encoding is only for"));
 }
 
 TEST_F(TransferTest, WrongRowsOfCsvAreNamed) {
