@@ -16,8 +16,6 @@ namespace dynamo {
 // The gauge that tells which content of the file is in use, and its value for a content.
 inline constexpr char kUsersFileHashGauge[] = "dynamo_auth_users_file_hash";
 int64_t UsersFileHash(std::string_view text);
-// A node that has this counter reads the limits of users. Earlier releases refuse a file that has any.
-inline constexpr char kLimitRefusalsCounter[] = "dynamo_limit_refusals_total";
 
 // Thread-safe, except for Reload.
 class UserReloader {

@@ -105,7 +105,6 @@ kube::Condition StateOfLog(const admin::BackupLog& log) {
 
 kube::Condition StateAfterError(const Error& error) {
   const std::string message = InWordsOfResources(error.message);
-  if (error.code == Errc::kUnsupported) return NotCurrent("ReleaseTooOld", message);
   // The admin API has one status for all conflicts.
   if (error.message.find("--take-over") == std::string::npos) return NotCurrent("NodeRefused", message);
   return NotCurrent("FolderTaken",

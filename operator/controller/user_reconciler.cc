@@ -68,8 +68,6 @@ std::string WhyUsersAreElsewhere(const Object& cluster) {
   return "spec.auth.usersSecret of the cluster names a Secret with other users";
 }
 
-bool AsksForLimits(const Object& user) { return !LimitsForNodes(user).empty(); }
-
 bool IsReadyAsItIs(const Object& user) {
   return kube::Conditions::FromStatus(user).IsTrue("Ready") &&
          kube::IntAt(user, "status.observedGeneration") == kube::IntAt(user, "metadata.generation");
@@ -170,14 +168,14 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
   return client_->Apply(kube::Secrets(), login);
 }
 
-Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Object& binding, bool with_limits,
-                                                      UserTable* table, Duration* hash_time_left) {
+Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Object& binding, UserTable* table,
+                                                      Duration* hash_time_left) {
   const std::string name = kube::NameOf(user);
   const UserEntry* const last = table->Find(name);
   const bool has_tables =
       binding.empty() ? last != nullptr && !last->access_keys.empty() : !Held(binding, kAwsEndpointField).empty();
-  const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"), has_tables);
-  const Object limits = with_limits ? LimitsForNodes(user) : Object();
+  const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
+  const Object limits = LimitsForNodes(user);
 
   // Grants can be withdrawn also while the password or the Secret cannot be had.
   if (last != nullptr) {
@@ -279,8 +277,7 @@ Answer<bool> UserReconciler::Readdress(const std::vector<Object>& users, const O
   return any;
 }
 
-// The kubelet takes up to a minute or two to bring a changed Secret into a pod. A node that has the file and lacks the
-// gauge is of an earlier release.
+// The kubelet takes up to a minute or two to bring a changed Secret into a pod.
 UserReconciler::Lag UserReconciler::LagOfNodes(const Object& cluster, const Answer<JobNodes>& nodes,
                                                const std::string& file, bool ask) {
   const std::string name = kube::NameOf(cluster);
@@ -303,24 +300,14 @@ UserReconciler::Lag UserReconciler::LagOfNodes(const Object& cluster, const Answ
   Lag lag{"", kPollMissing};
   for (const NodeView& node : nodes->ready) {
     const auto metrics = nodes_.connect(node, nodes_.timeout).GetMetrics();
-    if (!metrics) return {node.name + " does not say which users it has", kPollMissing};
-    const size_t at = metrics->find(sample);
-    if (at == std::string::npos) continue;
+    const size_t at = metrics ? metrics->find(sample) : std::string::npos;
+    if (at == std::string::npos) return {node.name + " does not say which users it has", kPollMissing};
     const int64_t loaded = std::llround(std::strtod(metrics->c_str() + at + sample.size(), nullptr));
     if (loaded == wanted) continue;
     if (lag.message.empty()) lag = {node.name + " has not read the changed users yet", kPollNodesForUsers};
     lag.earlier_files.insert(loaded);
   }
   return lag;
-}
-
-// A node of an earlier release would keep its former users, and would not start again.
-bool UserReconciler::DoNodesReadLimits(const std::string& namespace_, const std::string& cluster) {
-  const auto nodes = FindJobNodes(kube::LiveReader(client_), namespace_, cluster);
-  return nodes && !nodes->ready.empty() && std::ranges::all_of(nodes->ready, [this](const NodeView& node) {
-           const auto metrics = nodes_.connect(node, nodes_.timeout).GetMetrics();
-           return metrics && metrics->find(kLimitRefusalsCounter) != std::string::npos;
-         });
 }
 
 NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& name) {
@@ -364,13 +351,10 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   const auto binding = BindingOf(*cluster);
   if (!binding) return fail_all(binding.error());
   UserTable table(Held(*before, kUsersField), Held(*before, kHashesField), users);
-  const bool with_limits =
-      table.HasLimits() || (std::ranges::any_of(users, AsksForLimits) && DoNodesReadLimits(namespace_, name));
   std::vector<Answer<Verdict>> verdicts;
   verdicts.reserve(users.size());
   Duration hash_time_left = kHashTimeOfAPass;
-  for (const Object& user : users)
-    verdicts.push_back(Admit(user, binding->secret, with_limits, &table, &hash_time_left));
+  for (const Object& user : users) verdicts.push_back(Admit(user, binding->secret, &table, &hash_time_left));
   if (const auto written = WriteUsers(*cluster, *before, table); !written) return fail_all(written.error());
 
   const auto is_new = [&](size_t i) {
@@ -407,8 +391,6 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     const bool waits = is_new(i) && (lag.earlier_files.empty() || !std::ranges::all_of(lag.earlier_files, has_user));
     if (!lag.message.empty() && (waits || (lag.of_all && verdict.reason == "Ready")))
       verdict = {lag.reason, lag.message};
-    if (verdict.reason == "Ready" && !with_limits && AsksForLimits(users[i]))
-      verdict = {"NodesPending", "the user has no limits until all nodes run release 0.3.0 or a later one"};
     if (verdict.reason == "Ready") {
       for (const std::string& doubt : DoubtsAbout(kube::ArrayAt(users[i], "spec.grants"), ring ? &*ring : nullptr))
         verdict.message += (verdict.message.empty() ? "" : "; ") + doubt;

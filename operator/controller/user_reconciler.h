@@ -58,7 +58,7 @@ class UserReconciler final : public kube::Reconciler {
 
   NextPass Pass(const std::string& namespace_, const std::string& name);
   // Puts the user into the table, as far as that is possible. Hashing a password is charged to `hash_time_left`.
-  kube::Answer<Verdict> Admit(const kube::Object& user, const kube::Object& binding, bool with_limits, UserTable* table,
+  kube::Answer<Verdict> Admit(const kube::Object& user, const kube::Object& binding, UserTable* table,
                               Duration* hash_time_left);
   // `login`: the user's Secret, whose password stays if the wanted one cannot be had.
   kube::Answer<Password> PasswordOf(const kube::Object& user, const kube::Object& login);
@@ -70,7 +70,6 @@ class UserReconciler final : public kube::Reconciler {
   kube::Answer<kube::Object> OwnSecret(const kube::Object& owner, const std::string& name, const char* field);
   // Whether a pod has the users of this reconciler, or will have them when it starts again.
   kube::Answer<bool> AreUsersMounted(const kube::Object& cluster);
-  bool DoNodesReadLimits(const std::string& namespace_, const std::string& cluster);
   // Keeps the address up to date in the Secrets that users have already. Returns whether there are any.
   kube::Answer<bool> Readdress(const std::vector<kube::Object>& users, const kube::Object& cluster);
   kube::Answer<Binding> BindingOf(const kube::Object& cluster);

@@ -98,11 +98,6 @@ std::string AsParameter(std::string_view path) {
   return parameter;
 }
 
-// The node runs an earlier release.
-bool LacksResource(const http::Answer& reply) {
-  return reply.status == 404 && reply.body.starts_with("no such resource");
-}
-
 Status WithoutReply(const Result<http::Answer>& reply) {
   if (!reply) return Fail(reply.error());
   return {};
@@ -175,8 +170,7 @@ Result<http::Answer> ObjectClient::Send(const http::Request& request, const admi
     in_query.target = "/redis/stored?path=" + AsParameter(path.substr(of_redis.size()));
     if (consistent) in_query.target += fmt::format("&type={}", redis::kConsistentBucketType);
     if (path.size() < request.target.size()) in_query.target += '&' + request.target.substr(path.size() + 1);
-    auto reply = http_.Send(in_query, on_piece);
-    if (!reply || !LacksResource(*reply)) return reply;
+    return http_.Send(in_query, on_piece);
   }
   return Fail(Errc::kUnsupported, "a proxy has refused a request whose path has %00 or %2F; use the address of a node");
 }
@@ -213,8 +207,9 @@ Result<Duration> ObjectClient::ClockAhead() {
 }
 
 Result<Found> ObjectClient::Get(const ObjectName& name, const Query& query) {
-  auto reply =
-      Check(Send({"GET", PathOf(name, "keys", query), {{"Accept", "multipart/mixed, */*"}}, ""}), {200, 300, 404});
+  // A node sends even a single value as a part, whose metadata may exceed libcurl's limit for headers. Riak does not.
+  constexpr char kAccepted[] = "multipart/mixed;always, multipart/mixed, */*";
+  auto reply = Check(Send({"GET", PathOf(name, "keys", query), {{"Accept", kAccepted}}, ""}), {200, 300, 404});
   if (!reply) return Fail(reply.error());
   if (reply->status == 404 && TrimNewline(reply->body) != "not found") {
     return Fail(Errc::kNotFound, std::string(TrimNewline(reply->body)));
@@ -288,8 +283,7 @@ Result<FoundRedisKey> ObjectClient::GetRedisKey(const ObjectName& given, const Q
   if (reply->status == 404) {
     const std::string_view reason = TrimNewline(reply->body);
     if (reason == "not found") return found;
-    if (!reason.starts_with("no such resource")) return Fail(Errc::kNotFound, std::string(reason));
-    return Fail(Errc::kUnsupported, "the node runs a release that cannot read Redis keys by name");
+    return Fail(Errc::kNotFound, std::string(reason));
   }
   auto key = ObjectIn(reply->body);
   if (!key) return Fail(Errc::kCorrupt, "malformed response from the node: expected a Redis key");
@@ -301,28 +295,21 @@ Result<bool> ObjectClient::ChangeRedisKey(RedisChange change, const ObjectName& 
                                           const Query& query, const std::string& context) {
   const ObjectKey given = redis::GivenName({name.type, name.bucket, name.key});
   if (!redis::DatabaseNamed(given.type, given.bucket)) return Fail(Errc::kUnsupported, "it is not a Redis key");
-  if (changes_redis_keys_) {
-    const std::string target = RedisKeyTarget(given.bucket, given.key, query);
-    const bool adds = change == RedisChange::kAdd || change == RedisChange::kAddMissing;
-    const char* method = change == RedisChange::kDelete ? "DELETE" : adds ? "POST" : "PUT";
-    http::Headers headers = change == RedisChange::kDelete ? http::Headers() : HeadersOf(value);
-    if (change == RedisChange::kCreate || change == RedisChange::kAddMissing)
-      headers.emplace_back("If-None-Match", "*");
-    if (!context.empty()) headers.emplace_back("X-Riak-If-Not-Modified", context);
-    auto reply = Send({method, target, std::move(headers), value.data});
-    if (!reply) return Fail(reply.error());
-    // A hash or set can grow beyond what one command may write. As an object it has no such limit.
-    // A page of HTML is a proxy's refusal, which an object would meet as well.
-    if (reply->status == 413 && !reply->header("Content-Type").starts_with("text/html"))
-      return Fail(Errc::kUnsupported, "the value is too large for a Redis command");
-    changes_redis_keys_ = reply->status != 405 && !LacksResource(*reply);
-    if (changes_redis_keys_) {
-      const auto done = Check(std::move(reply), {201, 204});
-      if (!done) return Fail(done.error());
-      return done->status == 201;
-    }
-  }
-  return Fail(Errc::kUnsupported, "the node runs a release that cannot write Redis keys by name");
+  const std::string target = RedisKeyTarget(given.bucket, given.key, query);
+  const bool adds = change == RedisChange::kAdd || change == RedisChange::kAddMissing;
+  const char* method = change == RedisChange::kDelete ? "DELETE" : adds ? "POST" : "PUT";
+  http::Headers headers = change == RedisChange::kDelete ? http::Headers() : HeadersOf(value);
+  if (change == RedisChange::kCreate || change == RedisChange::kAddMissing) headers.emplace_back("If-None-Match", "*");
+  if (!context.empty()) headers.emplace_back("X-Riak-If-Not-Modified", context);
+  auto reply = Send({method, target, std::move(headers), value.data});
+  if (!reply) return Fail(reply.error());
+  // A hash or set can grow beyond what one command may write. As an object it has no such limit.
+  // A page of HTML is a proxy's refusal, which an object would meet as well.
+  if (reply->status == 413 && !reply->header("Content-Type").starts_with("text/html"))
+    return Fail(Errc::kUnsupported, "the value is too large for a Redis command");
+  const auto done = Check(std::move(reply), {201, 204});
+  if (!done) return Fail(done.error());
+  return done->status == 201;
 }
 
 Result<FoundData> ObjectClient::GetData(const ObjectName& name, const Query& query) {

@@ -69,7 +69,7 @@ class ObjectClient {
   Status Create(const ObjectName& name, const Value& value);
   // Replaces nothing. kConflict: the object was written since the read that gave `context`.
   Status AddSibling(const ObjectName& name, const Value& value, const std::string& context);
-  // Without a context, a key of Redis is removed as by DEL if the node can do that.
+  // Without a context, a key of Redis is removed as by DEL.
   Status Delete(const ObjectName& name, const std::string& context, const Query& query);
 
   // `given`: the database and the name that clients of Redis know. All other calls take stored names.
@@ -77,8 +77,8 @@ class ObjectClient {
   // Changes a key of Redis by a command, which no write of its clients is concurrent to: see
   // node/api/riak/http/http_redis.h. kAddMissing leaves the fields that the key has. With a `context`, the key must be
   // as it was read. True: an addition has found no key. kConflict: kCreate has found one, an addition one of another
-  // kind, or the key was written since the read. kUnsupported: the object is no key of Redis, the value is too large
-  // for a command, or the node's release cannot do this; nothing has changed.
+  // kind, or the key was written since the read. kUnsupported: the object is no key of Redis, or the value is too
+  // large for a command; nothing has changed.
   enum class RedisChange { kReplace, kCreate, kAdd, kAddMissing, kDelete };
   Result<bool> ChangeRedisKey(RedisChange change, const ObjectName& name, const Value& value, const Query& query = {},
                               const std::string& context = {});
@@ -104,7 +104,6 @@ class ObjectClient {
 
   admin::HttpClient http_;
   bool proxy_refuses_paths_ = false;
-  bool changes_redis_keys_ = true;  // Until the node shows that it lacks the resource.
 };
 
 }  // namespace dynamo::ctl

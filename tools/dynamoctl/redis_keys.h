@@ -33,7 +33,7 @@ std::string HiddenBucketText(const std::string& type, const std::string& bucket)
 // Reads a key by its given name, and prints its value, kind and time to live. kNotFound: there is no such key.
 Status PrintRedisKey(const Settings& settings, const ObjectName& given, const ObjectClient::Query& query);
 
-// Replaces the key as SET does. At a node that cannot do so, it replaces what a read has found.
+// Replaces the key as SET does. A value that is too large for a command replaces what a read has found.
 Status SetRedisKey(ObjectClient& client, const ObjectName& stored, const Value& value,
                    const ObjectClient::Query& query);
 // Replaces what a read has found by an object, which keeps its content type.
@@ -52,10 +52,11 @@ redis::KeyState FieldsNotIn(const redis::KeyState& other, const redis::KeyState&
 Value ValueOfRedisKey(const redis::KeyState& key);
 // The string that the siblings give, without the stamps and the expiry that only a database reads.
 Value AsOrdinaryValue(const redis::KeyState& key, std::vector<Value> siblings);
-// For a write as an object, which an earlier release stores as it is: in the format that all releases read.
+// For a string that is written as an object and must stay beside a concurrent write of a client. A node takes one in
+// the second format for a SET: see IsStringWrittenBack in node/core/redis/restored_key.h.
 Value InFirstRedisFormat(Value value);
 // The same for a key that seems absent, with stamps that are earlier than those of a client's write at the same time.
-// A node of this release replaces them by others that are, too: see TimeOfCopy in node/core/redis/restored_key.h.
+// The node replaces them by others that are, too: see TimeOfCopy in node/core/redis/restored_key.h.
 Value AsEarlierWrite(Value value, WallMicros now);
 // Whether it has a content type or metadata that no command of Redis writes.
 bool HasAttributes(const Value& value);

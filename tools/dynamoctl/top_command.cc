@@ -122,8 +122,6 @@ Status ShowTop(const Settings& settings, const TopOptions& options) {
   endpoint.with.user_is_for_client_path = true;
   admin::Client client(endpoint);
   Result<Usage> usage = client.GetUsage(options.table, /*as_user=*/!endpoint.with.user.empty());
-  if (!usage && usage.error().code == Errc::kNotFound)
-    return Fail(Errc::kUnsupported, "the node does not count requests: dynamoctl top needs release 0.3.0");
   if (!usage) return Fail(usage.error());
   Result<TableTasks> running = client.GetTables(options.table).and_then(admin::FromJson<TableTasks>);
   if (!running && !options.table.empty() && running.error().code == Errc::kNotFound) return Fail(running.error());

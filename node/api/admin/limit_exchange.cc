@@ -1,6 +1,5 @@
 #include "node/api/admin/limit_exchange.h"
 
-#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -10,11 +9,9 @@ void LimitExchange::Report() {
   const auto topology = handler_->CurrentTopology();
   if (!topology) return;
   const TimePoint now = clock_->Now();
-  std::erase_if(passed_over_until_, [now](const auto& member) { return member.second <= now; });
   std::vector<NodeId> keepers;
   for (const NodeInfo& node : handler_->Members()) {
-    if (node.liveness != Liveness::kDead && topology->StatusOf(node.id) == MembershipStatus::kMember &&
-        !passed_over_until_.contains(node.id))
+    if (node.liveness != Liveness::kDead && topology->StatusOf(node.id) == MembershipStatus::kMember)
       keepers.push_back(node.id);
   }
   if (keepers.empty()) return;
@@ -26,8 +23,9 @@ Async<> LimitExchange::Send(NodeId keeper, Bytes reports) {
   AdminCall call{"PUT", kTarget, std::move(reports)};
   const auto replies = co_await handler_->CallMembers(std::vector(1, keeper), std::move(call));
   const Result<AdminReply>& reply = replies.front();
-  if (reply ? !limits_->OnAnswer(reply->body, clock_->Now()) : reply.error().code == Errc::kUnsupported)
-    passed_over_until_[keeper] = clock_->Now() + std::chrono::seconds(30);
+  if (!reply) co_return;
+  // A malformed answer counts as a lost one.
+  static_cast<void>(limits_->OnAnswer(reply->body, clock_->Now()));
 }
 
 }  // namespace dynamo

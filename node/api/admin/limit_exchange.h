@@ -1,8 +1,6 @@
 // Brings the reports of this node's rate limits to their keepers, and their answers back.
 #pragma once
 
-#include <map>
-
 #include "node/api/usage/rate_limits.h"
 #include "node/env/clock.h"
 #include "node/env/handler/admin_handler.h"
@@ -29,7 +27,6 @@ class LimitExchange {
   AdminHandler* handler_;
   Scope* scope_;
   const Clock* clock_;
-  std::map<NodeId, TimePoint> passed_over_until_;  // Members of earlier releases.
 };
 
 }  // namespace dynamo

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "common/base/hash.h"
-#include "common/users/users_reloader.h"
 
 namespace dynamo::usage {
 namespace {
@@ -38,7 +37,7 @@ Error Malformed() { return {Errc::kCorrupt, "a message about rate limits is malf
 }  // namespace
 
 RateLimits::RateLimits(Metrics* metrics, std::function<void()> report_soon)
-    : refusals_(&metrics->counter(kLimitRefusalsCounter,
+    : refusals_(&metrics->counter("dynamo_limit_refusals_total",
                                   "Number of requests refused by the limit of a user or the throughput of a table")),
       report_soon_(std::move(report_soon)) {}
 

@@ -163,9 +163,7 @@ Action RestartStep(const ClusterSpec& spec, const ClusterStatus& status, const O
   // The others restart later.
   if (!restarted.empty()) return To(Together(restarted), Step::kAwaitReady);
   if (!cancelled.empty()) return EndOf(observed, "RestartCancelled", cancelled);
-  // Nodes of older releases know the safety without one node only.
-  const bool too_many = wait->reason == "QuorumAtRisk" || wait->reason == "SafetyUnknown";
-  if (too_many && left.size() > 1) return To(left[0], Step::kRestart);
+  if (wait->reason == "QuorumAtRisk" && left.size() > 1) return To(left[0], Step::kRestart);
   return DegradeIfOverdue(spec, operation, observed, *wait);
 }
 

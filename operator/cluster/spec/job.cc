@@ -331,8 +331,7 @@ JobState StateOf(const Job& job, const admin::Backup& progress) {
     return {"Running", "Running", fmt::format("{} of {} parts{}", progress.parts_done, progress.parts, waits)};
   }
   if (progress.state != "done") {
-    // Nodes of earlier releases may name no error after a cancellation.
-    if (progress.error.empty() || progress.error == "cancelled") {
+    if (progress.error == "cancelled") {
       return {
           "Failed", "JobFailed",
           job.restores ? "it was cancelled on its node; what it has restored stays" : "it was cancelled on its node"};

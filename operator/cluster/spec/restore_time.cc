@@ -31,10 +31,7 @@ std::string NormalRestoreTime(const std::string& text) {
 Result<uint64_t> TimeInLog(const admin::Backups& folder, const std::string& url, const std::string& time) {
   if (!folder.log_error.empty() && (folder.log.empty() || !ParseRestoreTime(time)))
     return Fail(Errc::kUnavailable, folder.log_error);
-  if (folder.log.empty()) {
-    return Fail(Errc::kNotFound,
-                fmt::format("there is no log of tables in {}, or the release of the nodes cannot read one", url));
-  }
+  if (folder.log.empty()) return Fail(Errc::kNotFound, "there is no log of tables in " + url);
   const uint64_t time_ms = ParseRestoreTime(time).value_or(folder.log.back().latest_ms);
   std::vector<std::string> intervals;
   for (const admin::LogInterval& interval : folder.log) {

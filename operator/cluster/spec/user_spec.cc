@@ -18,8 +18,8 @@ using kube::Object;
 using kube::StringAt;
 namespace json = kube::json;
 
-Object GrantIn(const Object& grant, json::array permissions) {
-  Object out{{"permissions", std::move(permissions)}};
+Object GrantIn(const Object& grant) {
+  Object out{{"permissions", kube::ArrayAt(grant, "permissions")}};
   const std::string type = StringAt(grant, "type"), bucket = StringAt(grant, "bucket");
   if (type.empty()) {
     out["on"] = "any";
@@ -86,16 +86,10 @@ const kube::Resource& DynamoBucketTypes() {
 std::string UsersSecretName(const std::string& cluster) { return cluster + "-users"; }
 std::string LoginSecretName(const std::string& user) { return user + "-dynamo"; }
 
-json::array GrantsForNodes(const json::array& of_resource, bool has_tables) {
+json::array GrantsForNodes(const json::array& of_resource) {
   json::array grants;
   for (const json::value& grant : of_resource) {
-    if (!grant.is_object()) continue;
-    const json::array given = kube::ArrayAt(grant.get_object(), "permissions");
-    json::array known;
-    for (const json::value& name : given) {
-      if (has_tables || !name.is_string() || !name.get_string().starts_with("dynamodb.")) known.push_back(name);
-    }
-    if (given.empty() || !known.empty()) grants.push_back(GrantIn(grant.get_object(), std::move(known)));
+    if (grant.is_object()) grants.push_back(GrantIn(grant.get_object()));
   }
   return grants;
 }
@@ -181,10 +175,6 @@ UserTable::UserTable(std::string_view file, std::string_view notes, const std::v
 const UserEntry* UserTable::Find(const std::string& name) const {
   const auto found = users_.find(name);
   return found == users_.end() ? nullptr : &found->second;
-}
-
-bool UserTable::HasLimits() const {
-  return std::ranges::any_of(users_, [](const auto& user) { return !user.second.limits.empty(); });
 }
 
 size_t UserTable::BytesWith(const UserEntry& user) const {

@@ -42,8 +42,7 @@ struct UserEntry {
   kube::Object limits = {};            // Likewise.
 };
 
-// `has_tables`: the nodes serve the DynamoDB API. Others may be of a release that refuses a file with its permissions.
-kube::json::array GrantsForNodes(const kube::json::array& of_resource, bool has_tables = false);
+kube::json::array GrantsForNodes(const kube::json::array& of_resource);
 // Empty: the DynamoUser has none.
 kube::Object LimitsForNodes(const kube::Object& user);
 // Why grants of a resource may open nothing, although nodes accept them. `ring`: null if it is unknown.
@@ -57,7 +56,6 @@ class UserTable {
 
   // Null: there is none.
   const UserEntry* Find(const std::string& name) const;
-  bool HasLimits() const;
   // Whether Set would take the user. kInvalidArgument: a grant or a limit is invalid; the message says which.
   // kTooLarge.
   Status Check(const UserEntry& user) const;

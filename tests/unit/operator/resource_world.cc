@@ -203,10 +203,9 @@ Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod,
   if (path.starts_with("/backups") && storage_hangs) return Fail(Errc::kTimeout, "no answer");
   if (path.starts_with("/backups") && folder_is_gone) return admin::Client::Reply{500, R"({"error": "no folder"})"};
   if (path.starts_with("/backups")) return ReplyWith(folder_);
-  if (path == "/backup-log" && nodes_have_log) return method == "GET" ? ReplyWith(log) : ChangeLog(body);
+  if (path == "/backup-log") return method == "GET" ? ReplyWith(log) : ChangeLog(body);
   if (path == "/metrics") {
     Metrics of_node;
-    if (nodes_read_limits) of_node.counter(kLimitRefusalsCounter, "");
     of_node.gauge(kUsersFileHashGauge, "")
         .Set(UsersFileHash(users_in_pods.value_or(SecretField("demo-users", "users.yaml"))));
     return admin::Client::Reply{200, admin::MetricsText(of_node)};
@@ -252,6 +251,7 @@ Result<admin::Client::Reply> ResourceWorld::Start(NodeJob job, const kube::Objec
     if (running == jobs.end()) return admin::Client::Reply{404, R"({"error": "no job is running here"})"};
     EXPECT_EQ(kube::StringAt(body, "operationID"), running->progress.id);
     running->progress.state = "failed";
+    running->progress.error = "cancelled";
     return ReplyWith(running->progress);
   }
   if (job.type.ends_with("-bucket-type")) {

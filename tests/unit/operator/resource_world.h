@@ -90,8 +90,7 @@ class ResourceWorld {
   admin::BackupLog log;
   std::vector<admin::BackupLogSettings> log_changes;  // That were asked for.
   std::optional<admin::Client::Reply> log_refusal;    // The answer to these; nullopt: they are made.
-  bool nodes_have_log = true, log_answer_is_lost = false;
-  bool nodes_read_limits = true;
+  bool log_answer_is_lost = false;
   int passwords_hashed = 0;
   Duration time_of_a_hash{0};
   bool folder_is_gone = false, storage_hangs = false;

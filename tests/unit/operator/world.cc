@@ -180,7 +180,6 @@ admin::Client::Reply World::AnswerNode(const std::string& pod, const std::string
   if (path == "/hints") return {200, "{\"total\": 0}"};
   if (path.starts_with("/safety") && ring_) {
     const std::string_view without = std::string_view(path).substr(path.rfind('=') + 1);
-    if (old_nodes_ && without.find("%2C") != std::string::npos) return {400, "{\"error\": \"unknown member\"}"};
     return {200, json::serialize(admin::ToJson(SafetyNow(volume.node_id, std::string(without))))};
   }
   if (path == "/members" && ring_) return {200, json::serialize(admin::ToJson(MembersNow(volume.node_id)))};

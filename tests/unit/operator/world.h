@@ -46,7 +46,6 @@ class WorldMemory {
   std::set<std::pair<std::string, std::string>> trusted_;  // Authorities, each with a certificate that it signed.
   bool kubelets_slow_ = false, issuer_ready_ = true, issuer_lasts_longer_ = false;
   std::string issuer_certificate_, issuer_key_;  // Of cert-manager's issuer.
-  bool old_nodes_ = false;                       // They know the safety without one node only.
   bool slow_ = false, stopped_ = false, volumes_slow_ = false, stiff_ = false;
   std::map<std::string, std::string> grown_under_;  // By claim: the pod during which its volume was expanded.
   std::optional<uint32_t> ready_without_;
@@ -133,7 +132,6 @@ class World : private WorldMemory {
   // File systems are expanded only when their pods start.
   void set_file_systems_stiff(bool stiff);
   void set_nodes_slow(bool slow);  // Joins and leaves do not complete.
-  void set_nodes_old() { old_nodes_ = true; }
   // The weakest partition has this number of three ready owners without the nodes in question, and one more with them.
   void set_ready_without(uint32_t owners);
   void set_disk(const admin::Disk& disk);  // The same for every node.

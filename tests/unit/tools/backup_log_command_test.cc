@@ -22,7 +22,6 @@ class BackupLogCommandTest : public testing::Test {
   BackupLogCommandTest() {
     const auto answer_log = [this](const httplib::Request& request, httplib::Response& response) {
       if (request.method == "PUT") sent_.push_back(request.body);
-      if (is_old_) response.status = request.method == "PUT" ? 405 : 404;
       response.set_content(logs_.front(), "application/json");
       if (logs_.size() > 1) logs_.pop_front();
     };
@@ -53,7 +52,6 @@ class BackupLogCommandTest : public testing::Test {
 
   ScriptedNode node_;
   std::vector<std::string> sent_;
-  bool is_old_ = false;
   std::deque<std::string> logs_ = {
       R"({"url":"s3://b","days":35,"lagMs":400000,"backlogBytes":2048,"error":"denied",
           "window":[{"earliestMs":1000,"latestMs":2000},{"earliestMs":5000,"latestMs":9250}]})"};
@@ -121,10 +119,6 @@ TEST_F(BackupLogCommandTest, RestoresUnderTypesThatEarlierReleasesRefuse) {
   EXPECT_THAT(sent_,
               ElementsAre(AllOf(of_log, HasSubstr(R"("atMs":7000,)")), AllOf(of_log, HasSubstr(R"("pin":"01-ab")")),
                           AllOf(HasSubstr(R"("type":"restore-without-tables")"), HasSubstr("monday"))));
-  is_old_ = true;
-  EXPECT_THAT(Restore({"--at", "7"}).err, HasSubstr("upgrade all members"));
-  EXPECT_THAT(Run({"backup", "log", "s3://b"}).err, HasSubstr("upgrade all members"));
-  EXPECT_EQ(Run({"status"}).code, 0);
 }
 
 TEST_F(BackupLogCommandTest, LatestIsOneTimeForAllRepetitions) {

@@ -70,7 +70,8 @@ TEST(Dynamoctl, StatusNamesTheNodeAndItsFullDisk) {
   answer("/readyz", "ready");
   answer("/members", R"({"nodeID":"a1","members":[{"id":"b2","name":"two"},{"id":"a1","name":"zwei"}]})");
   answer("/hints", R"({"total":3,"owners":[]})");
-  EXPECT_EQ(Ctl({"status", "--admin", node.endpoint()}).out.find("Disk"), std::string::npos) << "an older node";
+  EXPECT_EQ(Ctl({"status", "--admin", node.endpoint()}).out.find("Disk"), std::string::npos)
+      << "the node does not tell";
   answer("/disk", R"({"capacityBytes":4096,"freeBytes":1024,"dataBytes":2048,"readOnly":true})");
   const Outcome status = Ctl({"status", "--admin", node.endpoint()});
   EXPECT_EQ(status.out.find("Node     zwei a1 (ready, boot 2)\n"), 0u) << status.out;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "node/core/redis/key_name.h"
 #include "tests/unit/tools/scripted_node.h"
 
 namespace dynamo::ctl {
@@ -74,11 +75,7 @@ class FakeStore {
       unavailable = std::max(unavailable - 1, 0);
       return response.set_content(failure_text, "text/plain");
     }
-    // As a release that has keys of Redis only under their stored names.
-    if (request.path.starts_with("/redis/")) {
-      response.status = 404;
-      return response.set_content("no such resource; GET / lists all resources\n", "text/plain");
-    }
+    if (request.path.starts_with("/redis/")) return ChangeRedisKey(request, response);
     if (request.path == "/topology") {
       std::string topology = R"({"epoch":1,"types":[{"name":"counters"},{"name":"default"},{"name":"siblings"}],)";
       topology += R"("members":[{"id":")" + node_id + R"("}]})";
@@ -111,6 +108,21 @@ class FakeStore {
     if (request.method == "GET") return Get(key, response);
     if (request.method == "PUT") return Put(key, request, response);
     objects.erase(key);
+    response.status = 204;
+  }
+
+  // Of /redis/DATABASE/keys?name=NAME, only DEL and SET.
+  void ChangeRedisKey(const httplib::Request& request, httplib::Response& response) {
+    if (request.method != "PUT" && request.method != "DELETE") {
+      response.status = 405;
+      return;
+    }
+    const int database = std::stoi(request.path.substr(std::string_view("/redis/").size()));
+    const ObjectKey stored = redis::ObjectOf(database, request.get_param_value("name"));
+    const Key key{stored.type, stored.bucket, stored.key};
+    ++writes;
+    if (!request.has_header("If-None-Match")) objects.erase(key);
+    if (request.method == "PUT") return Put(key, request, response);
     response.status = 204;
   }
 

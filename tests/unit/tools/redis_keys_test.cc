@@ -265,7 +265,7 @@ TEST_F(RedisKeysTest, ImportsNoExpiredKeyIntoAnOrdinaryBucket) {
   EXPECT_EQ(store_.writes, 0);
 }
 
-TEST(RedisKeyAtAnEarlierRelease, IsNotWrittenIfItCannotBeRead) {
+TEST(RedisKeyBeyondTheLimitOfACommand, IsNotWrittenIfItCannotBeRead) {
   ScriptedNode node;
   const auto answer = [](int status, const char* text) {
     return [status, text](const httplib::Request&, httplib::Response& response) {
@@ -273,7 +273,7 @@ TEST(RedisKeyAtAnEarlierRelease, IsNotWrittenIfItCannotBeRead) {
       response.set_content(text, "text/plain");
     };
   };
-  node.server.Put("/redis/0/keys", answer(404, "no such resource"));
+  node.server.Put("/redis/0/keys", answer(413, "too large"));
   node.server.Get("/types/[\\s\\S]*", answer(403, "Permission denied")).Put("/types/[\\s\\S]*", answer(204, ""));
   const Outcome put = Ctl({"--http", node.endpoint(), "put", "redis/0/k", "v"});
   EXPECT_NE(put.code, 0);

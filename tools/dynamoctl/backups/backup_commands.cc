@@ -129,10 +129,8 @@ std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& 
                      job.cut_ms == 0 ? "" : "; tables as of " + admin::MomentText(job.cut_ms));
 }
 
-// Other names go as they are, since older nodes do not decode them.
+// JSON holds only UTF-8.
 admin::BackupOperation WithNamesForJson(admin::BackupOperation operation) {
-  const auto is_text = [](const std::string& name) { return ReplaceInvalidUtf8(name) == name; };
-  if (is_text(operation.bucket) && is_text(operation.key)) return operation;
   operation.bucket = PercentEncode(operation.bucket);
   operation.key = PercentEncode(operation.key);
   operation.percent_encoded = true;
@@ -294,11 +292,6 @@ Status RestoreBackup(const Settings& settings, BackupArguments arguments) {
 Status Restore(const Settings& settings, const BackupArguments& arguments) {
   const admin::BackupOperation& operation = arguments.operation;
   const bool reads_log = !arguments.at.empty() || !operation.pin.empty();
-  if (reads_log || operation.without_tables) {
-    // An earlier release refuses the job, too, but cannot say why.
-    const auto log = admin::Client(settings.admin).GetBackupLog(/*last_seen=*/true);
-    if (!log && log.error().code == Errc::kUnsupported) return Fail(log.error());
-  }
   Status done = reads_log ? RestoreFromLog(settings, arguments) : RestoreBackup(settings, arguments);
   const auto topology = admin::Client(settings.admin).GetTopology();
   if (!done || !topology || topology->members.size() >= 3) return done;

@@ -107,7 +107,6 @@ std::string AskToChangeLog(const CLI::App& command, const Settings& settings) {
   const auto url = command.get_option("URL")->as<std::string>();
   admin::Client client(settings.admin, kLogTimeout);
   const auto running = client.GetBackupLog();
-  if (!running && running.error().code == Errc::kUnsupported) return "";
   if (!running)
     return fmt::format("The present log is not known ({}). Change it?", MessageText(running.error().message));
   uint32_t days = running->url.empty() ? kLogDaysByDefault : running->days;

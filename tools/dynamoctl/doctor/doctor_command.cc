@@ -59,8 +59,6 @@ Result<std::vector<admin::Finding>> Examine(const Settings& settings, DoctorArgu
   // The nodes wait for members that do not answer.
   admin::Client client(settings.admin, std::chrono::seconds(60));
   Result<admin::Findings> of_nodes = client.GetFindings();
-  if (!of_nodes && of_nodes.error().code == Errc::kNotFound)
-    return Fail(Errc::kUnsupported, "the node is older than release 0.3.0, and cannot be examined");
   if (!of_nodes) return Fail(std::move(of_nodes.error()));
   std::vector<admin::Finding> found = std::move(of_nodes->findings);
   std::vector<std::string>& urls = arguments.backup_urls;

@@ -64,17 +64,16 @@ Status CheckPortIsOfNode(const Settings& settings, const TableAddress& address) 
           .SendWithin({"GET", "/", {}, ""}, admin::HttpClient::kSilenceMax, kHealthBytesMax);
   if (!answer) return refuse(answer.error().code, answer.error().message);
   const json::value health = ParseDocument(answer->body).value_or(nullptr);
-  if (!answer->ok() || MemberOf(health, "healthy") != true) {
+  const std::string name = StringIn(health, "node");
+  if (!answer->ok() || name.empty()) {
     const std::string type = ExceptionIn(health), why = RefusalText(answer->status, health);
     if (const Errc code = CodeOfException(answer->status, type); IsTransient(code))
       return type.empty() ? refuse(code, port + " answers with " + why) : Fail(code, port + " answers with " + why);
     return refuse(Errc::kInvalidArgument, fmt::format("{} does not answer as a node does ({})", port, why));
   }
-  // Release 0.2.0 does not give its name.
-  const std::string name = StringIn(health, "node");
   // Without the user: basic authentication would send the secret of the access key.
   ObjectClient node({settings.http.url, address.tls});
-  if (name.empty() || !node.IsOfAnotherCluster(name, StringIn(health, "nodeID"))) return {};
+  if (!node.IsOfAnotherCluster(name, StringIn(health, "nodeID"))) return {};
   return refuse(Errc::kInvalidArgument, fmt::format("{} belongs to the node {} of another cluster than --http {}", port,
                                                     name, settings.http.url));
 }

@@ -128,7 +128,7 @@ Status ObjectWriter::ReplaceRedisKey(const ObjectName& name, const Value& value,
     if (replaced) return {};
     if (replaced.error().code != Errc::kUnsupported) return Fail(replaced.error());
   }
-  return client_.Replace(name, InFirstRedisFormat(value), found.context);
+  return client_.Replace(name, value, found.context);
 }
 
 Result<Written> ObjectWriter::AddToRedisKey(const StoredObject& object, Found found, WallMicros now) {

@@ -160,15 +160,14 @@ class RedisImporter {
     return Fail(reply.error().code, (of_key ? "a test read from the cluster failed: " : "") + reply.error().message);
   }
 
-  // The source often has the usual port on the node's machine. No node has a run_id, or refuses INFO.
+  // The source often has the usual port on the node's machine. No node refuses INFO, and each gives its name.
   Status CheckIsNode(RedisClient& target, int database) {
     const auto info = Ask(target, database, {"INFO", "server"});
     if (!info) return Fail(info.error());
-    const bool of_store = info->kind == RedisReply::Kind::kText && FieldOfInfo(info->text, "run_id").empty();
-    // Earlier releases do not give their name.
-    const std::string name = FieldOfInfo(info->text, "dynamo_node_name"),
-                      id = FieldOfInfo(info->text, "dynamo_node_id");
-    if (of_store && (name.empty() || !ObjectClient(settings_.http).IsOfAnotherCluster(name, id))) return {};
+    const std::string name = FieldOfInfo(info->text, "dynamo_node_name");
+    const std::string id = FieldOfInfo(info->text, "dynamo_node_id");
+    const bool of_store = !name.empty();
+    if (of_store && !ObjectClient(settings_.http).IsOfAnotherCluster(name, id)) return {};
     return Fail(
         Errc::kInvalidArgument,
         fmt::format("the port {} at {} belongs to {}, not to the node: specify the node's Redis port with --redis-port",

@@ -56,12 +56,11 @@ function pauses(metrics) {
   return `${whole(count)}, for ${micros((metrics.get('dynamo_consistent_pause_seconds_sum') / count) * 1e6)} on average`;
 }
 
-/** Earlier releases have none of these metrics. */
 function memoryShares(metrics) {
-  if (!metrics?.has('dynamo_memory_budget_bytes')) return [];
+  if (!metrics) return [];
   const of = (name, share) => bytes(metrics.get(`dynamo_memory_${name}_bytes{share="${share}"}`) ?? 0);
   return [
-    ['Budget', bytes(metrics.get('dynamo_memory_budget_bytes'))],
+    ['Budget', bytes(metrics.get('dynamo_memory_budget_bytes') ?? 0)],
     ...Object.entries(kShares).map(([share, title]) => [title, `${of('used', share)} of ${of('share', share)}`]),
     ['Times near the limit', whole(metrics.get('dynamo_memory_guard_total') ?? 0)],
   ];

@@ -72,8 +72,7 @@ TEST_F(AccessTest, UserGetsASecretToLogInWith) {
 TEST_F(AccessTest, UserGetsAnAccessKeyOnceTheNodesServeTables) {
   AddUser("shop", {{"grants", Grants("dynamodb.read")}});
   PassUsers();
-  EXPECT_EQ(SecretField("demo-users", "users.yaml").find("dynamodb"), std::string::npos)
-      << "older nodes refuse such a file";
+  EXPECT_TRUE(WrittenUsers().Find("shop")->access_keys.empty());
   Delete("secrets", "demo-binding");
   api.Do(
       "POST", PathOf("secrets"),
@@ -213,17 +212,10 @@ TEST_F(AccessTest, GrantsAreWithdrawnWithoutAnySecret) {
   EXPECT_THAT(Said("users", "shop"), HasSubstr("the earlier password stays"));
 }
 
-TEST_F(AccessTest, LimitsAreWrittenOnceAllNodesCanReadThem) {
-  nodes_read_limits = false;
+TEST_F(AccessTest, LimitsAreWrittenAndRemoved) {
   AddUser("shop", {{"limits", {{"requestsPerSecond", 500}, {"bytesPerSecond", "1.5Mi"}}}});
   PassUsers();
-  EXPECT_THAT(Said("users", "shop"), StartsWith("False NodesPending: the user has no limits until"));
-  EXPECT_EQ(SecretField("demo-users", "users.yaml").find("limits"), std::string::npos);
-  nodes_read_limits = true;
-  PassUsers();
   EXPECT_EQ(Said("users", "shop"), "True Ready: ");
-  silent = {"demo-a-0"};
-  PassUsers();
   EXPECT_EQ(WrittenUsers().Find("shop")->limits.requests_per_second, 500u);
   EXPECT_EQ(WrittenUsers().Find("shop")->limits.bytes_per_second, 3u << 19);
   Patch("users", "shop", {{"spec", {{"limits", nullptr}}}});

@@ -162,11 +162,8 @@ TEST_F(LogTest, WaitsForTheRingTheFirstRestoreAndTheEndOfAPause) {
   EXPECT_EQ(log.url, kUrl);
 }
 
-TEST_F(LogTest, WaitsForNodesThatHaveItAndItsCredentials) {
+TEST_F(LogTest, WaitsForNodesThatHaveItsCredentials) {
   SetSpec(Object{{"url", kUrl}});
-  nodes_have_log = false;
-  EXPECT_THAT(Look(), StartsWith("False ReleaseTooOld"));
-  nodes_have_log = true;
   Patch("clusters", "demo", {{"spec", {{"backup", {{"credentialsSecret", "s3"}}}}}});
   EXPECT_THAT(Look(), StartsWith("False RolloutPending"));
   EXPECT_THAT(log_changes, IsEmpty());

@@ -339,6 +339,7 @@ TEST_F(JobTest, RestoreThatWasCancelledOnItsNodeSaysSoAndDoesNotRunAgain) {
   Add("restores", "back");
   Restore();
   jobs.back().progress.state = "failed", jobs.back().progress.parts = 16;
+  jobs.back().progress.error = "cancelled";
   Restore();
   EXPECT_THAT(Said("restores", "back"), HasSubstr("cancelled"));
   Delete("restores", "back");

@@ -209,13 +209,6 @@ TEST_F(RolloutOfRacks, RestartsNineNodesInThreeSteps) {
   for (const char* pod : {"demo-a-0", "demo-b-1", "demo-c-2"}) EXPECT_EQ(world_.ImageAt(pod), "dynamo:1.1.0");
 }
 
-TEST_F(RolloutOfRacks, RestartsOneByOneWhileNodesOfAnOlderReleaseAreAsked) {
-  world_.set_nodes_old();
-  world_.Apply({{"version", "1.1.0"}});
-  ASSERT_TRUE(world_.RunUntilReady(120));
-  EXPECT_EQ(world_.EventsOf("NodeRestarted"), 9);
-}
-
 TEST_F(RolloutOfRacks, KeepsToPartitionAndLimit) {
   world_.Apply({{"version", "1.1.0"}, {"update", {{"maxUnavailable", 2}, {"partition", 3}}}});
   ASSERT_TRUE(world_.RunUntilReady());

@@ -55,7 +55,7 @@ class TablePortTest : public ::testing::Test {
 
   int status_ = 200;
   std::string denied_;  // An operation.
-  std::string health_ = R"({"healthy":true})";
+  std::string health_ = R"({"healthy":true,"node":"a","nodeID":"1"})";
   std::string answer_ = R"({"__type":"a#UnrecognizedClientException","message":"The security token is invalid."})";
   std::atomic<int> posts_ = 0, unavailable_ = 0;
   ScriptedNode http_, port_;
@@ -67,7 +67,7 @@ TEST_F(TablePortTest, RefusesAnotherServerOrClusterBeforeAnyRequest) {
   source.server.Post(
       "/", [](const httplib::Request&, httplib::Response& out) { out.set_content(R"({"Table":{}})", kAwsJson); });
   for (const auto& [status, health] : {std::pair(200, "healthy: dynamodb.us-east-1.amazonaws.com"),
-                                       {200, "{}"},
+                                       {200, R"({"healthy":true})"},
                                        {404, ""},
                                        {400, R"({"__type":"a#MissingAuthenticationToken"})"},
                                        {200, R"({"healthy":true,"node":"a","nodeID":"2"})"},
@@ -82,14 +82,14 @@ TEST_F(TablePortTest, RefusesAnotherServerOrClusterBeforeAnyRequest) {
   EXPECT_EQ(posts_, 0);
 }
 
-TEST_F(TablePortTest, AcceptsTheNodeAnotherMemberAndAnEarlierReleaseOnceTheyServe) {
-  for (const char* health : {R"({"healthy":true,"node":"a","nodeID":"1"})",
-                             R"({"healthy":true,"node":"b","nodeID":"2"})", R"({"healthy":true})"}) {
+TEST_F(TablePortTest, AcceptsTheNodeAndAnotherMemberOnceTheyServe) {
+  for (const char* health :
+       {R"({"healthy":true,"node":"a","nodeID":"1"})", R"({"healthy":true,"node":"b","nodeID":"2"})"}) {
     health_ = health;
     unavailable_ = 1;
     EXPECT_THAT(Export().err, HasSubstr("DescribeTable")) << health;
   }
-  EXPECT_EQ(posts_, 3);
+  EXPECT_EQ(posts_, 2);
 }
 
 TEST_F(TablePortTest, RefusesToCopyATableOntoItself) {
@@ -129,18 +129,15 @@ TEST_F(TablePortTest, TrimsTheSecret) {
 }
 
 TEST_F(TablePortTest, PointsFromTheHttpAddressOfADynamodbPortToItsScheme) {
-  // Release 0.2.0 answers every GET as a health check. Later ones refuse the paths of Riak.
-  for (const bool refuses : {false, true}) {
-    ScriptedNode source;
-    source.server.Get(".*", [refuses](const httplib::Request& in, httplib::Response& out) {
-      out.status = refuses && in.path != "/ping" ? 400 : 200;
-      out.set_content(out.status == 200 ? R"({"healthy":true})" : R"({"__type":"a#ValidationException"})", kAwsJson);
-    });
-    for (const Outcome& outcome : {Ctl({"import", "http://" + source.endpoint(), "--http", http_.endpoint()}),
-                                   Ctl({"export", "--type", "carts", "--http", source.endpoint()})}) {
-      EXPECT_EQ(outcome.code, 2);
-      EXPECT_THAT(outcome.err, HasSubstr("dynamodb://HOST"));
-    }
+  ScriptedNode source;
+  source.server.Get(".*", [](const httplib::Request& in, httplib::Response& out) {
+    out.status = in.path != "/ping" ? 400 : 200;
+    out.set_content(out.status == 200 ? R"({"healthy":true})" : R"({"__type":"a#ValidationException"})", kAwsJson);
+  });
+  for (const Outcome& outcome : {Ctl({"import", "http://" + source.endpoint(), "--http", http_.endpoint()}),
+                                 Ctl({"export", "--type", "carts", "--http", source.endpoint()})}) {
+    EXPECT_EQ(outcome.code, 2);
+    EXPECT_THAT(outcome.err, HasSubstr("dynamodb://HOST"));
   }
 }
 
