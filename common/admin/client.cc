@@ -102,18 +102,12 @@ Result<Backups> Client::GetBackups(const std::string& url) {
   return Ask("GET", "/backups?url=" + PercentEncode(url)).and_then(FromJson<Backups>);
 }
 
-Result<BackupLog> Client::AskLog(const std::string& method, const std::string& query, const std::string& body) {
-  auto reply = exchange_(method, "/backup-log" + query, body);
-  if (reply && reply->status == (method == "GET" ? 404 : 405)) {
-    return Fail(Errc::kUnsupported, "the node's release has no log of tables: upgrade all members");
-  }
-  return BodyOf(std::move(reply)).and_then(FromJson<BackupLog>);
+Result<BackupLog> Client::GetBackupLog(bool last_seen) {
+  return Ask("GET", last_seen ? "/backup-log?lastSeen=true" : "/backup-log").and_then(FromJson<BackupLog>);
 }
 
-Result<BackupLog> Client::GetBackupLog(bool last_seen) { return AskLog("GET", last_seen ? "?lastSeen=true" : "", ""); }
-
 Result<BackupLog> Client::SetBackupLog(const BackupLogSettings& settings) {
-  return AskLog("PUT", "", boost::json::serialize(ToJson(settings)));
+  return Ask("PUT", "/backup-log", boost::json::serialize(ToJson(settings))).and_then(FromJson<BackupLog>);
 }
 
 Result<Safety> Client::GetSafety(const std::string& without, bool condensed) {

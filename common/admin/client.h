@@ -62,8 +62,7 @@ class Client {
   }
   // The backups in the folder or S3 bucket.
   Result<Backups> GetBackups(const std::string& url);
-  // Errors of these two: kUnsupported if the node's release has no log of tables. `last_seen`: as the node has last
-  // read it, which needs no majority.
+  // `last_seen`: as the node has last read it, which needs no majority.
   Result<BackupLog> GetBackupLog(bool last_seen = false);
   // Starts, changes or stops the log. A repetition changes nothing.
   Result<BackupLog> SetBackupLog(const BackupLogSettings& settings);
@@ -85,7 +84,6 @@ class Client {
   static std::string TypeToSend(const std::string& type, const BackupOperation& operation) {
     return type == "restore" ? operation.RestoreType() : type;
   }
-  Result<BackupLog> AskLog(const std::string& method, const std::string& query, const std::string& body);
   Result<std::string> Ask(const std::string& method, const std::string& path, const std::string& body = "");
 
   Exchange exchange_;

@@ -37,17 +37,6 @@ WallMicros TimeOfValue(const Value& value) {
   return ParseHttpDate(value.last_modified).value_or(0);
 }
 
-// A release that writes the first format takes a hash or set in the second one for a string.
-redis::MetadataFormat FormatOfFields(const std::vector<Value>& siblings) {
-  for (const Value& value : siblings) {
-    for (const auto& [name, text] : value.metadata) {
-      const auto metadata = name == redis::kMetadataName ? redis::DecodeMetadata(text) : std::nullopt;
-      if (metadata && metadata->format != redis::MetadataFormat::kFirst) return metadata->format;
-    }
-  }
-  return redis::MetadataFormat::kFirst;
-}
-
 // Null if there is none.
 const json::value& MemberOrNull(const json::value& object, std::string_view name) {
   static const json::value kNull;
@@ -172,7 +161,7 @@ redis::KeyState RedisKeyOf(const std::vector<Value>& siblings, WallMicros now, s
     sibling.content.user_metadata = value.metadata;
   }
   redis::KeyState key(object, now);
-  if (key.kind() != redis::Kind::kString) key.BeginWrite({}, FormatOfFields(siblings));
+  if (key.kind() != redis::Kind::kString) key.BeginWrite({}, redis::MetadataFormat::kLives);
   return key;
 }
 
@@ -188,7 +177,8 @@ redis::KeyState AddedTo(std::vector<Value> values, const std::vector<Value>& imp
   }
   std::random_device device;
   // Not the present time, which would win over a write that the values lack.
-  key.BeginWrite({std::min(now, other.latest()), ActorId{uint64_t{device()} << 32 | device()}}, FormatOfFields(values));
+  key.BeginWrite({std::min(now, other.latest()), ActorId{uint64_t{device()} << 32 | device()}},
+                 redis::MetadataFormat::kLives);
   for (const auto& [name, field] : other.fields()) {
     const auto there = key.fields().find(name);
     if (there == key.fields().end() || there->second.written < field.written)

@@ -159,7 +159,7 @@ TEST(RedisKeyAddedTo, KeepsFieldsAndNumbersAndCanBeRepeated) {
   EXPECT_EQ(added({"hset", "", "f", "here"}, {"hset", "", "f", "in file"}).fields().at("f").value, "in file");
 }
 
-TEST(RedisKeyAddedTo, KeepsTheFormatOfAnEarlierRelease) {
+TEST(RedisKeyAddedTo, KeepsTheFieldsOfHashesInTheFirstFormat) {
   const auto hash_with = [](uint64_t actor, const std::string& field) {
     redis::KeyCopy copy{.actor = {actor}, .format = redis::MetadataFormat::kFirst};
     copy.Do({{"hset", "", field, "v"}});
@@ -168,12 +168,12 @@ TEST(RedisKeyAddedTo, KeepsTheFormatOfAnEarlierRelease) {
     value.metadata = copy.object.siblings.front().content.user_metadata;
     return value;
   };
-  const auto format_of = [](const redis::KeyState& key) {
-    return redis::MetadataFormat(ValueOfRedisKey(key).metadata.at(0).second.at(0));
-  };
   const WallMicros now = 2 * redis::KeyCopy::kStart;
-  EXPECT_EQ(format_of(AddedTo({hash_with(1, "a")}, {hash_with(2, "b")}, now)), redis::MetadataFormat::kFirst);
-  EXPECT_EQ(format_of(RedisKeyOf({hash_with(1, "a"), hash_with(2, "b")}, now)), redis::MetadataFormat::kFirst);
+  const auto fields_written = [now](const redis::KeyState& key) {
+    return RedisKeyOf({ValueOfRedisKey(key)}, now).field_count();
+  };
+  EXPECT_EQ(fields_written(AddedTo({hash_with(1, "a")}, {hash_with(2, "b")}, now)), 2u);
+  EXPECT_EQ(fields_written(RedisKeyOf({hash_with(1, "a"), hash_with(2, "b")}, now)), 2u);
 }
 
 TEST(RedisKeyAsAnEarlierWrite, LeavesWhatAClientOfAnEarlierReleaseCreates) {
