@@ -74,7 +74,8 @@ Result<json::value> ReadDocumentFile(const fs::path& path) {
   const Result<std::string> text = ReadManifestText(path);
   if (!text) return Fail(text.error());
   Result<json::value> document = ParseDocument(*text);
-  return document ? std::move(document) : Damaged(path, document.error().message);
+  return document ? std::move(document)
+                  : Damaged(path, document.error().message + "; copy the file again, or repeat the export");
 }
 
 std::optional<uint64_t> ItemCountIn(const json::value& manifest) {

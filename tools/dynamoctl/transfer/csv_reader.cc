@@ -80,7 +80,8 @@ Status CsvReader::FindHeader(std::string_view key) {
     }
   }
   std::erase_if(fits, [](const Fit& fit) { return fit.columns == 0; });
-  if (fits.empty() && widest.empty()) return Fail(Errc::kInvalidArgument, "the file is empty");
+  if (fits.empty() && widest.empty())
+    return Fail(Errc::kInvalidArgument, "the file is empty; it needs a line of column names, and then the rows");
   if (fits.empty()) return NoColumn(key, widest);
   // Of equally good ones, the first.
   const auto wrong = [](const Fit& fit) { return std::tuple(fit.wrong_rows, -static_cast<int64_t>(fit.columns)); };

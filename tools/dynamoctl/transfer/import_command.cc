@@ -172,7 +172,8 @@ Status ImportExport(const ImportArguments& arguments, LineReader& lines, const R
   for (bool first = true;;) {
     const auto more = lines.Next(&text);
     if (!more && (first || lines.failed())) return Fail(more.error());
-    if (more && !*more && first) return Fail(Errc::kInvalidArgument, "the file is empty");
+    if (more && !*more && first)
+      return Fail(Errc::kInvalidArgument, "the file is empty; repeat the export that was to write it");
     if (more && !*more) break;
     if (more && Trimmed(text).empty()) continue;
     importer.progress().Step(share.Of(lines));

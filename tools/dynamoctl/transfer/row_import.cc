@@ -123,7 +123,8 @@ class RowImport {
   Status Add(const std::vector<std::string>& fields) {
     const std::string where = fmt::format("line {}", table_.line());
     const auto empty = [&](size_t column) {
-      return importer_.AddFailure(where, fmt::format("the column \"{}\" is empty", table_.columns()[column]));
+      return importer_.AddFailure(
+          where, fmt::format("the column \"{}\" is empty; fill it in, or remove the line", table_.columns()[column]));
     };
     if (fields[key_].empty()) return empty(key_);
     const std::string& text = value_ ? fields[*value_] : fields[key_];
