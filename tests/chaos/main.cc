@@ -28,6 +28,7 @@ struct Options {
   std::string linearizable;
   bool ordinary_types = false;
   std::string calm_until;
+  Budget budget;
 };
 
 std::chrono::seconds LengthOf(const Options& options) {
@@ -75,7 +76,8 @@ int Main(const Options& options, const std::string& command) {
                           .tools = tools,
                           .linearizable = options.linearizable,
                           .ordinary_types = options.ordinary_types,
-                          .calm_until = options.calm_until},
+                          .calm_until = options.calm_until,
+                          .budget = options.budget},
                          machine);
   const bool failed = !report || !report->violations.empty() || !report->Shortcomings().empty();
   CleanUp(directory, failed);
@@ -110,6 +112,8 @@ int main(int argc, char** argv) {
                  "Also run this build of tests/chaos/linearizable, or tests/chaos/bank.py");
   app.add_flag("--ordinary-types", options.ordinary_types, "Give that program ordinary bucket types");
   app.add_option("--calm-until", options.calm_until, "Begin the faults only when this file exists");
+  app.add_option("--wrong-clocks-max", options.budget.wrong_clocks_max, "Clocks that may be wrong at once")
+      ->check(CLI::PositiveNumber);
   app.add_option("--summary", options.summary, "Write the report as JSON to this file");
   app.add_option("--folder", options.parent, "Directory for the disk images");
   CLI11_PARSE(app, argc, argv);

@@ -142,6 +142,8 @@ bool Fits(const Budget& budget, const std::vector<Fault>& active, const Fault& n
   if (std::ranges::any_of(active, [&](const Fault& other) { return Excludes(next, other) || Excludes(other, next); })) {
     return false;
   }
+  const auto wrong_clocks = static_cast<size_t>(std::ranges::count(active, Kind::kClock, &Fault::kind));
+  if (next.kind == Kind::kClock && wrong_clocks >= budget.wrong_clocks_max) return false;
   const auto unavailable = std::ranges::count_if(active, [](const Fault& fault) { return TakesNodeDown(fault.kind); });
   return !TakesNodeDown(next.kind) || static_cast<size_t>(unavailable) < budget.down_max;
 }

@@ -59,8 +59,9 @@ struct Fault {
 
 // Limits on concurrent faults, within which the store must keep its promises.
 struct Budget {
-  size_t faults_max = 3;  // Concurrent faults.
-  size_t down_max = 2;    // Nodes that are killed, stopped or have a bad disk at the same time.
+  size_t faults_max = 3;        // Concurrent faults.
+  size_t down_max = 2;          // Nodes that are killed, stopped or have a bad disk at the same time.
+  size_t wrong_clocks_max = 3;  // At the same time.
 };
 
 // Whether `next` may begin while `active` last. Apart from the limits of the budget:

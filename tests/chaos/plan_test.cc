@@ -50,6 +50,12 @@ TEST(Plan, StaysWithinTheBudget) {
   }
 }
 
+TEST(Plan, LimitsWrongClocks) {
+  EXPECT_TRUE(Fits({}, {At(Kind::kClock, {0})}, At(Kind::kClock, {1})));
+  EXPECT_FALSE(Fits({.wrong_clocks_max = 1}, {At(Kind::kClock, {0})}, At(Kind::kClock, {1})));
+  EXPECT_TRUE(Fits({.wrong_clocks_max = 1}, {At(Kind::kClock, {0})}, At(Kind::kKill, {1})));
+}
+
 TEST(Plan, ContainsEveryKindAndManyFaults) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     EXPECT_EQ(CountByKind(MakePlan(seed, minutes(6), kNodes, kAll)).size(), kAllKinds.size()) << "seed " << seed;

@@ -35,7 +35,7 @@ from harness.nodes import ADMIN_PORT, Cluster
 from harness.regions import enter_namespaces, shell
 
 URL, RESTORES = "s3://backups/bank", 20
-# So few kinds that each occurs within 100 s.
+# So few kinds that each occurs within 150 s.
 FAULTS = "kill,stop,halves,alone,delay,clock,power-loss,leave"
 # An address in the network of the nodes (network.cc).
 S3_ADDRESS = "198.18.255.253"
@@ -115,7 +115,7 @@ class Injector:
         kinds = {step.kind for step in self.steps}
         assert {"clock", "leave", "kill"} <= kinds, f"inconclusive: the only faults were {sorted(kinds)}"
         wrong = max(itertools.accumulate((1 if step.begins else -1 for step in self.steps if step.kind == "clock"), initial=0))
-        assert wrong <= WRONG_CLOCKS_MAX, f"inconclusive: {wrong} clocks were wrong at once, which may move their median; take another seed"
+        assert wrong <= WRONG_CLOCKS_MAX, f"dynamo-chaos has made {wrong} clocks wrong at once, which may move their median"
 
 
 @contextlib.contextmanager
@@ -127,6 +127,7 @@ def inject_faults(arguments: argparse.Namespace, folder: pathlib.Path) -> Iterat
     os.mkfifo(verdict)
     command = [arguments.binaries / "dynamo-chaos", arguments.binaries, "--linearizable", stand_in, "--folder", folder, "--calm-until", go]
     command += ["--seed", str(arguments.seed), "--seconds", str(arguments.seconds), "--only", arguments.only]
+    command += ["--wrong-clocks-max", str(WRONG_CLOCKS_MAX)]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     injector = Injector(process, go)
     injector.begun.wait()
@@ -303,8 +304,8 @@ def restore_all(arguments: argparse.Namespace, outcome: Outcome) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binaries", type=lambda path: pathlib.Path(path).resolve())
-    parser.add_argument("--seconds", type=int, default=100, help="of faults")
-    parser.add_argument("--seed", type=int, default=505, help="the default has clocks ahead and behind, but only one at a time")
+    parser.add_argument("--seconds", type=int, default=150, help="of faults")
+    parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--only", default=FAULTS, metavar="KIND,...", help="default: %(default)s")
     arguments = parser.parse_args()
     if os.geteuid() != 0:

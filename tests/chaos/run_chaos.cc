@@ -147,7 +147,8 @@ class ChaosRun {
   }
 
   Status Chaos() {
-    const std::vector<Fault> plan = MakePlan(settings_.seed, settings_.length, kNodes, machine_.kinds);
+    const std::vector<Fault> plan =
+        MakePlan(settings_.seed, settings_.length, kNodes, machine_.kinds, settings_.budget);
     report_.members_were_to_change = std::ranges::any_of(plan, IsRingChange, &Fault::kind);
     Injector injector(settings_.seed, cluster_.get(), {&network_, &disks_, &clocks_},
                       [this] { return load_->RepairAll(); });

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "common/base/result.h"
+#include "tests/chaos/plan.h"
 #include "tests/chaos/preflight.h"
 #include "tests/chaos/report.h"
 
@@ -19,6 +20,7 @@ struct RunSettings {
   std::string linearizable = {};  // The program of tests/chaos/linearizable; empty: it does not run.
   bool ordinary_types = false;    // For that program, whose check must then fail.
   std::string calm_until = {};    // The faults begin when this file exists. Empty: at once.
+  Budget budget = {};
 };
 
 // Prints each fault as it happens. An error is a problem of the host or the test; errors of the store are in the
