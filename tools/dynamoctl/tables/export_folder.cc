@@ -120,8 +120,9 @@ Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
     const fs::path name = fs::path(StringIn(entry, "dataFileS3Key")).filename();
     const std::optional<uint64_t> items = ItemCountIn(entry);
     if (name.empty() || !items || !names.insert(name).second)
-      return Damaged(folder / kFilesName,
-                     fmt::format("line {} must be a JSON object with itemCount and its own dataFileS3Key", number));
+      return Damaged(folder / kFilesName, fmt::format("line {} must be a JSON object with itemCount and its own "
+                                                      "dataFileS3Key; use the manifest as it was exported",
+                                                      number));
     if (StringIn(entry, "md5Checksum").empty())
       return Damaged(folder / kFilesName,
                      fmt::format("line {} lacks md5Checksum; use the manifest as it was exported", number));
