@@ -422,12 +422,9 @@ class Run {
 }  // namespace
 
 std::string WhyNotCounted(const RunResult& result) {
-  constexpr uint64_t kSuccessfulCallsMin = 50, kFaultsMin = 3;
   if (result.kind != RunKind::kCluster) {
     const uint64_t calls = result.operations.successful();
-    if (calls < kSuccessfulCallsMin) return fmt::format("{} successful calls", calls);
-    if (result.faults.strikes < kFaultsMin) return fmt::format("{} strikes", result.faults.strikes);
-    return {};
+    return calls < 10 ? fmt::format("{} successful calls", calls) : "";
   }
   const size_t nodes = result.plan.cluster.nodes;
   if (nodes < 3 || nodes > 9) return fmt::format("{} nodes", nodes);

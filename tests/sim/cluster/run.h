@@ -61,7 +61,7 @@ struct RunResult {
 };
 
 // The seed of a cluster counts if it has 3 to 9 nodes, 2 minutes of faults, 200 operations and 10 a second, and 5 kinds
-// of faults. That of a storm or of sites needs a least number of successful calls and of faults.
+// of faults. That of a storm or of sites counts if 10 calls have succeeded.
 // Returns what is missing; empty: it counts.
 std::string WhyNotCounted(const RunResult& result);
 

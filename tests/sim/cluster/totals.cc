@@ -10,6 +10,8 @@ namespace dynamo::sim {
 namespace {
 
 constexpr uint64_t kSeedsForAllKinds = 200;
+// Means over the seeds of storms or of sites. A single seed may be nearly calm, or nearly without service.
+constexpr uint64_t kMeanSuccessfulCallsMin = 100, kMeanStrikesMin = 3;
 
 double Hours(int64_t microseconds) { return static_cast<double>(microseconds) / 3.6e9; }
 
@@ -128,6 +130,11 @@ std::vector<std::string> Totals::Shortcomings() const {
     found.push_back(
         fmt::format("owners were equal only {:.0f} s after heal", static_cast<double>(converged_max_us) / 1e6));
   }
+  const uint64_t other_seeds = seeds - cluster_seeds;
+  if (operations.successful() < other_seeds * kMeanSuccessfulCallsMin)
+    found.push_back(fmt::format("only {} calls have succeeded in {} seeds", operations.successful(), seeds));
+  if (faults.strikes < other_seeds * kMeanStrikesMin)
+    found.push_back(fmt::format("only {} faults have struck in {} seeds", faults.strikes, seeds));
   // In a short run rare kinds may be missing.
   if (seeds < kSeedsForAllKinds) return found;
   if (cuts.logs > 0 && (cuts.pins == 0 || cuts.times_with_right_clocks == 0))
