@@ -2,17 +2,10 @@
 
 #include <algorithm>
 
-#include "node/core/redis/key_name.h"
 #include "node/core/version/ordered_bucket.h"
 #include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
-
-bool HasCrdts(const Topology& topology) {
-  return std::ranges::any_of(topology.types, [](const auto& entry) { return entry.second.datatype.has_value(); });
-}
-
-bool HasRedisKeys(const Topology& topology) { return topology.types.contains(std::string(redis::kBucketType)); }
 
 bool HasSharedTables(const Topology& topology) {
   const auto sharing = topology.sites.types.find(kTablesType);
@@ -28,10 +21,10 @@ bool HasTables(const Topology& topology) {
 Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers) {
   const uint8_t common = std::min(ours.newest, peers.newest);
   if (common >= std::max(ours.oldest, peers.oldest)) return common;
-  return Fail(Errc::kUnsupported,
-              fmt::format("the peer supports protocol versions {} to {}, this node {} to {}: upgrade through a release "
-                          "in between",
-                          peers.oldest, peers.newest, ours.oldest, ours.newest));
+  const std::string_view step =
+      peers.newest < ours.oldest ? kUpgradeStep : "upgrade this node through a release in between";
+  return Fail(Errc::kUnsupported, fmt::format("the peer supports protocol versions {} to {}, this node {} to {}: {}",
+                                              peers.oldest, peers.newest, ours.oldest, ours.newest, step));
 }
 
 Bytes EncodeHello(ProtocolVersions spoken) {

@@ -2,6 +2,6 @@
 
 namespace dynamo {
 
-constinit const ProtocolVersions kProtocolVersions{.oldest = 1, .newest = 14};
+constinit const ProtocolVersions kProtocolVersions{.oldest = 13, .newest = 14};
 
 }  // namespace dynamo

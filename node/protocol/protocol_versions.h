@@ -24,33 +24,20 @@ struct ProtocolVersions {
 // during an upgrade. It has a source file of its own, because a test links a node of another version by defining it.
 extern const ProtocolVersions kProtocolVersions;
 
-// The newest versions of earlier releases, for CheckMembersSupport. Release 0.1.1 and later ones read what allow_mult
-// stores, and a topology with data types.
-inline constexpr uint8_t kRelease011Version = 2;
-// Release 0.1.2 and later ones run Redis commands, answer DigestCheck, ReplicaPutMany and AbsenceCheck, and say in one
-// TransferReady for which partitions they are ready.
-inline constexpr uint8_t kRelease012Version = 3;
-// Release 0.2.0 and later ones answer CopiesGet, read tombstones with metadata and the second format of a Redis key's
-// metadata, and have consistent bucket types, tables and sites. No release has the versions 4 to 8 as its newest.
-inline constexpr uint8_t kRelease020Version = 9;
-// Release 0.3.0 and later ones read format 9 of the topology, answer TypeCheck, GroupSteps and the messages of
-// journal.proto, read the cursors and the tables' revisions in a fence and the receipts that a step carries, run a
-// transaction as one call, stamp, seal and copy changes, and have global tables. No release has one of the versions 10
-// to 12 as its newest.
-inline constexpr uint8_t kRelease030Version = 13;
+// What to do about a node that does not speak the oldest version of this build.
+inline constexpr std::string_view kUpgradeStep =
+    "bring every node to release 0.3.0 first, or stop all nodes of the older release and start this one on the same "
+    "directories";
 
 // Release 0.4.0 and later ones answer BackupTreeCheck.
 inline constexpr uint8_t kRelease040Version = 14;
 
-// Whether the topology has a bucket type that needs one of these versions.
-bool HasCrdts(const Topology& topology);
-bool HasRedisKeys(const Topology& topology);
-// An ordinary bucket type of that name does not count.
+// Whether the topology has the bucket type of tables. An ordinary bucket type of that name does not count.
 bool HasTables(const Topology& topology);
 // The site may have global tables, or may have had some.
 bool HasSharedTables(const Topology& topology);
 
-// kUnsupported: they have none in common.
+// kUnsupported: they have none in common. The message says which side is to be upgraded.
 Result<uint8_t> CommonVersion(ProtocolVersions ours, ProtocolVersions peers);
 
 // Tells a peer from other clients before anything is allocated for it.

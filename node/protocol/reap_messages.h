@@ -26,8 +26,8 @@ void ToProto(const SiteProofs& proofs, SiteProofsProto* out);
 SiteProofs ProofsOf(const SiteProofsProto& message);
 
 void ToProto(const ReapAnswer& answer, peer::ReapState* out);
-// The response to a request with this many objects and entries of version vectors. A node of an earlier release does
-// not check entries, so that all of them count as differing. kCorrupt: indices out of order or range.
+// The response to a request with this many objects and entries of version vectors. If the node has not checked the
+// entries, all of them count as differing. kCorrupt: indices out of order or range.
 Result<ReapAnswer> AnswerOf(const peer::ReapState& state, size_t objects, size_t entries);
 
 }  // namespace dynamo

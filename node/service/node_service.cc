@@ -209,10 +209,9 @@ Async<Status> NodeService::State::Start() {
   config.boot_number = identity->boot_number;
   config.self.incarnation = identity->boot_number << kIncarnationShift;
   config.self.shards = static_cast<uint32_t>(shards.size());
-  const Result<JournalLife> life = co_await RecoverJournals(envs.front(), identity->boot_number);
+  const Result<uint64_t> life = co_await RecoverJournals(envs.front(), identity->boot_number);
   if (!life) co_return Fail(life.error());
-  config.journal_life = life->first_boot;
-  config.membership.deals_partitions = !life->follows_earlier_release;
+  config.journal_life = *life;
   Status done = co_await LoadBuckets();
   if (!done) co_return done;
   buckets.OnChange([this](std::shared_ptr<const BucketMap> map) {

@@ -54,7 +54,6 @@ void OpenRequest(std::string_view body) {
   const auto request = ParseStable(body, ParseRequest, EncodeRequest);
   if (!request) return;
   // Nested codecs that have no fuzz target.
-  (void)DecodeForward(request->forward_get());
   if (const auto put = DecodeForward(request->forward_put())) DYNAMO_CHECK(EncodeForward(*put, {1})->size() > 0);
   if (const auto erase = DecodeForward(request->forward_delete())) DYNAMO_CHECK(EncodeForward(*erase, {1})->size() > 0);
   if (request->has_offer_topology()) (void)DecodeTopology(request->offer_topology().topology());

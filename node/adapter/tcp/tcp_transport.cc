@@ -15,6 +15,7 @@ namespace {
 constexpr char kStopping[] = "this node is stopping";
 // A record of TLS. The slowest link between sites carries three in a sweep.
 constexpr size_t kArrivingBytesPerSweepMin = 16u << 10;
+constexpr Duration kVersionWarningEvery = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -107,6 +108,11 @@ void TcpTransport::OnUnreachable(const TcpChannel& channel, const Error& error) 
   broken_total_.Add();
   if (error.code != Errc::kUnavailable) malformed_total_.Add();
   log_.Debug("peer_unreachable address={} error={}", channel.address(), Quoted(error.message));
+  // A seed of another release never connects to this node, so no incoming connection shows the reason.
+  if (error.code == Errc::kUnsupported && clock_->Now() >= next_version_warning_) {
+    next_version_warning_ = clock_->Now() + kVersionWarningEvery;
+    log_.Warn("peer_connection_refused address={} error={}", channel.address(), Quoted(error.message));
+  }
   std::vector<NodeId> unavailable;
   for (const auto& [node, its_channel] : nodes_) {
     if (its_channel.get() == &channel) unavailable.push_back(node);

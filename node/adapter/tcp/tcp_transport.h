@@ -111,6 +111,7 @@ class TcpTransport : public Transport {
   std::set<std::shared_ptr<Incoming>> incoming_;
   CorkedConnections corked_;
   TimerId sweep_timer_ = 0;
+  TimePoint next_version_warning_ = TimePoint::min();
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);         // Detects callbacks that outlive this object.
   std::shared_ptr<Underway> underway_ = std::make_shared<Underway>();  // nullptr while draining.
   TimerId hold_timer_ = 0;                                             // Set while refusals wait.

@@ -15,8 +15,7 @@ namespace dynamo {
 namespace {
 
 constexpr uint64_t kMicrosPerMilli = 1000;
-// Earlier releases refuse the last three types. Under the others, they would ignore the fields that they do not know,
-// and delete or restore too much.
+// The last three types are other names of the two before them.
 constexpr std::array<std::pair<std::string_view, BackupJob::Kind>, 7> kBackupOperations = {
     {{"backup", BackupJob::Kind::kCreate},
      {"verify-backup", BackupJob::Kind::kVerify},

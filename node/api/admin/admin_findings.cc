@@ -24,7 +24,7 @@ struct NamesOfTables {
 
 Result<Checkup> CheckupIn(const Result<AdminReply>& reply) {
   if (!reply) return Fail(reply.error());
-  if (reply->status != static_cast<unsigned>(HttpStatus::ok)) return Fail(Errc::kUnsupported, reply->body);
+  if (reply->status != static_cast<unsigned>(HttpStatus::ok)) return Fail(Errc::kUnavailable, reply->body);
   return admin::FromJson<Checkup>(reply->body);
 }
 

@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "node/api/admin/admin_loss.h"
 #include "node/core/topology/ready_owners.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 namespace {
@@ -25,7 +26,10 @@ std::string WhyNoNewcomer(const std::string& text, const Topology& topology) {
   const auto id = ParseNodeId(text);
   const Member* member = id ? topology.Find(*id) : topology.FindByName(text);
   if (member == nullptr) {
-    return fmt::format("unknown node '{}': start it with an empty data directory and with seeds of this cluster", text);
+    return fmt::format(
+        "unknown node '{}': start it with an empty data directory and with seeds of this cluster. If its release is "
+        "older than 0.3.0, {}",
+        text, kUpgradeStep);
   }
   if (topology.StatusOf(member->id) == MembershipStatus::kRemoved) {
     return fmt::format("'{}' was removed from the cluster: empty its data directory and start it again as a new node",

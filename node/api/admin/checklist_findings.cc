@@ -72,12 +72,6 @@ void CheckNodes(const ExaminedCluster& cluster, std::vector<admin::Finding>* fou
     found->push_back({rule.id, rule.level, fmt::format("{} {}", rule.text, names),
                       cluster.in_pods() ? rule.remedy_in_pods : rule.remedy, rule.page});
   }
-  const std::string old =
-      names_of([](const Result<Checkup>& node) { return !node && node.error().code == Errc::kUnsupported; });
-  if (old.empty()) return;
-  found->push_back({"old-release", admin::kWarning,
-                    "An earlier release, whose settings cannot be checked, runs at " + old, "Finish the upgrade.",
-                    "docs/operations.md#upgrade"});
 }
 
 void CheckZones(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {

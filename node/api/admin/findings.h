@@ -16,7 +16,6 @@ namespace dynamo {
 struct ExaminedCluster {
   struct Member {
     admin::Member member;
-    // kUnsupported: its release is too old to tell.
     Result<Checkup> checkup;
   };
   std::vector<Member> members;  // Those of the topology, also lost ones.

@@ -125,7 +125,6 @@ class HealthCheck {
                  ForDownMember(member));
     }
     if (checkup) return CheckNode(member, *checkup);
-    if (checkup.error().code == Errc::kUnsupported) return;
     Add(member, "member-silent", kWarning,
         member.liveness == "alive" ? "is not reporting: " + checkup.error().message : "is not responding",
         ForDownMember(member));

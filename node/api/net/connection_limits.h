@@ -22,8 +22,8 @@ struct ConnectionBounds {
   int descriptor_end = std::numeric_limits<int>::max();
 };
 
-// Labels of metrics of one API: "http", "pb" or "admin". "door" is the former name of the label "api".
-inline Labels ApiLabels(const std::string& api) { return {{"api", api}, {"door", api}}; }
+// Labels of metrics of one API: "http", "pb" or "admin".
+inline Labels ApiLabels(const std::string& api) { return {{"api", api}}; }
 
 // The connections of all APIs that share a part of the memory budget.
 struct ConnectionPool {

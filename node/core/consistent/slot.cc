@@ -5,7 +5,7 @@
 namespace dynamo::consistent {
 namespace {
 
-// Release 0.2.0 reads only the first. No clock starts before all members are upgraded.
+// A slot has the first format until its clock starts.
 constexpr uint8_t kSlotFormat = 1, kSlotFormatWithTally = 2;
 
 }  // namespace

@@ -19,7 +19,7 @@ inline bool IsMetadataEntry(const std::pair<std::string, std::string>& entry) { 
 
 enum class Kind : uint8_t { kString = 0, kHash = 1, kSet = 2 };
 
-// The first byte of the entry. The first format has no tombstones, and is written until all members read the second.
+// The first byte of the entry. The first format has no tombstones, and is left in old keys and in imported ones.
 enum class MetadataFormat : uint8_t { kFirst = 1, kLives = 2 };
 
 struct Increments {

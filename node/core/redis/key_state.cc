@@ -214,14 +214,14 @@ Content KeyState::ToContent(WallMicros written_at) const {
   return content;
 }
 
-Object WithMergedSiblings(Object object, WallMicros now, MetadataFormat format) {
+Object WithMergedSiblings(Object object, WallMicros now) {
   if (object.siblings.empty()) return object;
   const KeyState key(object, now);
   if (key.exists() && object.siblings.size() == 1) {
     for (auto& [name, text] : object.siblings.front().content.user_metadata) {
       auto metadata = name == kMetadataName ? MetadataOf(object.siblings.front()) : std::nullopt;
-      if (!metadata || metadata->kind != Kind::kString || metadata->format >= format) continue;
-      metadata->format = format;
+      if (!metadata || metadata->kind != Kind::kString || metadata->format != MetadataFormat::kFirst) continue;
+      metadata->format = MetadataFormat::kLives;
       text = EncodeMetadata(*metadata);
     }
     return object;

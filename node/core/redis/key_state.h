@@ -96,8 +96,7 @@ class KeyState {
 };
 
 // The object as the other APIs show it: with the one value that its siblings give, so that a copy of it has that value.
-// Its context covers all of them. `format`: what the cluster writes. A string has its metadata in that format at least:
-// see IsStringWrittenBack.
-Object WithMergedSiblings(Object object, WallMicros now, MetadataFormat format);
+// Its context covers all of them. A string has its metadata in the second format: see IsStringWrittenBack.
+Object WithMergedSiblings(Object object, WallMicros now);
 
 }  // namespace dynamo::redis

@@ -8,8 +8,8 @@
 namespace dynamo::redis {
 namespace {
 
-Content WrittenOver(KeyState key, const KeyState& wanted, const Stamp& write, MetadataFormat format) {
-  key.BeginWrite(write, format);
+Content WrittenOver(KeyState key, const KeyState& wanted, const Stamp& write) {
+  key.BeginWrite(write, MetadataFormat::kLives);
   wanted.kind() == Kind::kString ? key.Set(wanted.value()) : key.Remove();
   for (const auto& [name, field] : wanted.fields()) key.SetField(wanted.kind(), name, field.value);
   if (wanted.expires_at() != 0) key.SetExpiry(wanted.expires_at());
@@ -35,8 +35,7 @@ Content WrittenByOtherApis(const Object& object) {
 
 }  // namespace
 
-RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format,
-                          WallMicros now) {
+RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, WallMicros now) {
   const KeyState wanted(backed_up, std::max(terms.wall_us, now));
   if (!wanted.exists())
     return {KeyState(backed_up, /*now=*/0).exists() ? RestoreOutcome::kExpired : RestoreOutcome::kNoValue, {}};
@@ -48,7 +47,7 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
   backed_up.siblings.resize(1);
   Sibling& value = backed_up.siblings.front();
   value.tombstone = false;
-  TakeStamps(WrittenOver(std::move(existing), wanted, {terms.timestamp, terms.actor}, format), &value.content);
+  TakeStamps(WrittenOver(std::move(existing), wanted, {terms.timestamp, terms.actor}), &value.content);
 
   RestoredObject restored = RestoreObject(there, backed_up, ConflictRule::DefaultOf(ConflictPolicy::kSiblings), terms);
   return same && restored.outcome != RestoreOutcome::kDone ? RestoredObject{RestoreOutcome::kKept, {}} : restored;
@@ -88,10 +87,10 @@ bool HasSums(const Object& there) {
   });
 }
 
-void StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy) {
+void StampCopy(const Object& there, const Stamp& write, Content* copy) {
   Object alone;
   alone.siblings.emplace_back().content = *copy;
-  TakeStamps(WrittenOver({there, /*now=*/0}, {alone, /*now=*/0}, write, format), copy);
+  TakeStamps(WrittenOver({there, /*now=*/0}, {alone, /*now=*/0}, write), copy);
 }
 
 }  // namespace dynamo::redis

@@ -12,18 +12,17 @@ namespace dynamo::redis {
 // The value is written as if a client had set it when the restore began. With the stamps of the backup, any removal
 // since then would apply to it. A value that has expired by `now` is not written. One that `there` has, and that
 // had expired when the restore began, counts as deleted.
-RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, MetadataFormat format,
-                          WallMicros now);
+RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& terms, WallMicros now);
 
 // The same for a copy that a client writes over another API, as an import does: gives `copy` the stamp `write`.
-void StampCopy(const Object& there, const Stamp& write, MetadataFormat format, Content* copy);
+void StampCopy(const Object& there, const Stamp& write, Content* copy);
 
 // Then a value without the key's metadata needs a stamp too. Otherwise a concurrent INCR would add all earlier
 // increments of its node to the value.
 bool HasSums(const Object& there);
 
-// For a deletion over another API, in the second format. It removes the fields and increments that were read also from
-// siblings that commands write meanwhile.
+// For a deletion over another API. It removes the fields and increments that were read also from siblings
+// that commands write meanwhile.
 Content TombstoneOf(const Object& read);
 
 // Clients and proxies of HTTP change the case of the name of the key's metadata.

@@ -252,7 +252,7 @@ struct RaiseFence {
   static constexpr Verb kVerb = Verb::kRaiseFence;
   using Reply = Raised;
 
-  Revision revision = 0;  // For all tables.
+  Revision revision = 0;  // For all tables. Only release 0.3.0 sends it, if it lacks a member's release.
   std::vector<TableRevision> tables = {};
 
   static auto Fields(auto& self) { return std::tie(self.revision, self.tables); }
@@ -385,7 +385,7 @@ struct Decided {
   Stamp stamp = 0;
   WallMicros time = 0;
 
-  // Release 0.2.0 reads a reply that has only the decision.
+  // Without a stamp and a time, the encoding is that of the decision alone.
   void EncodeTo(ByteWriter& out) const {
     out.Varint(stamp << 2 | static_cast<uint64_t>(decision));
     if (time != 0) out.Varint(time);
@@ -504,7 +504,7 @@ struct Trim {
   using Reply = Swept;
 
   WallMicros age = 0, now = 0;
-  std::optional<Done> by_floor = {};  // Otherwise the records also get tombstones, as owners of release 0.2.0 need.
+  std::optional<Done> by_floor = Done();  // Without it, a leader of release 0.3.0 also writes tombstones.
 
   static auto Fields(auto& self) { return std::tie(self.age, self.now, self.by_floor); }
 };
@@ -540,7 +540,7 @@ struct CatalogHead {
   };
 
   uint32_t tables = 0;
-  // The last ones, without a gap. Release 0.2.0 cannot read a head that has any.
+  // The last ones, without a gap.
   std::vector<Change> changes = {};
   std::vector<Global> global = {};  // The tables that have a replica here, which is not being dropped.
 
@@ -556,7 +556,7 @@ struct SwapDefinition {
 
   consistent::Version expected = 0;
   std::optional<Definition> next;
-  std::optional<Done> begins_changes = {};  // The head lists the changes from now on.
+  std::optional<Done> begins_changes = Done();  // Without it, a leader of release 0.3.0 lists no first change.
 
   static auto Fields(auto& self) { return std::tie(self.expected, self.next, self.begins_changes); }
 };

@@ -18,7 +18,7 @@ namespace dynamo::table {
 using Revision = uint64_t;
 
 using consistent::Stamp;
-// A struct leaves out a stamp that is 0, so that release 0.2.0 reads it.
+// A struct leaves out a stamp that is 0, as release 0.2.0 has stored it.
 inline std::optional<Stamp> UnlessZero(Stamp stamp) { return stamp == 0 ? std::nullopt : std::optional(stamp); }
 
 // Of tables and indexes.

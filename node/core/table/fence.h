@@ -1,7 +1,7 @@
 // The fence of a partition: the one object that every call on items reads. It has the lowest revision that the
 // partition accepts for each table, the locks of transactions, and how far the partition's feed has been read.
 //
-// Release 0.2.0 reads a fence only while all members after `locks` are empty.
+// A fence that release 0.2.0 has stored ends with `locks`.
 #pragma once
 
 #include <algorithm>

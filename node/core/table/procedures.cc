@@ -36,7 +36,7 @@ class ProcedureRun {
       case Verb::kPurge: return Run<Purge>(0, /*needs_page=*/true);
       case Verb::kRaiseFence: return Run<RaiseFence>(1);
       case Verb::kDeliver: return Run<Deliver>(1);
-      case Verb::kSwap: return Run<SwapDefinition>(2);
+      case Verb::kSwap: return Run<SwapDefinition>(3);
       case Verb::kSaveTask: return Run<SaveTask>(1);
       case Verb::kGetVersion: return Run<GetVersion>(2);
       case Verb::kBegin: return Run<Begin>(1);
@@ -436,7 +436,6 @@ class ProcedureRun {
     view_->UseReserve();
     for (const auto& [key, value] : view_->page()->values) {
       if (!HasAge(value, trim.age) || !AreApart(value.last_modified_us, trim.now, trim.age)) return Swept();
-      if (!trim.by_floor) view_->PutTombstone({view_->names().front().bucket, key});
       if (key > ValueAt(0)) PutAt(0, key);
     }
     return SweptPage();
@@ -632,8 +631,7 @@ class ProcedureRun {
     if (VersionAt(1) != swap.expected) return Fail(Errc::kConflict, "the table's definition has changed");
     Result<CatalogHead> head = ValueAt(0).empty() ? CatalogHead() : Decode<CatalogHead>(ValueAt(0));
     if (!head) return Fail(std::move(head.error()));
-    // Release 0.2.0 does not name the fence.
-    if (view_->names().size() > 2 && !ReadAt(2, &fence_)) return Fail(MalformedRecord());
+    if (!ReadAt(2, &fence_)) return Fail(MalformedRecord());
     const Stamp stamp = view_->NextStamp();
     std::string name = swap.next ? swap.next->name : "";
     if (Status listed = swap.next ? NoteReplication(view_->version(), &*swap.next, &*head) : Status(); !listed)
@@ -667,7 +665,7 @@ class ProcedureRun {
       entry.stream.state = std::max(entry.stream.state, swap.next->state);
       view_->Put(layout_.StreamEntryOf(entry.table + '/' + entry.stream.label), Encode(entry));
     }
-    if (swap.begins_changes || !head->changes.empty()) head->changes.push_back({VersionAt(0), name});
+    head->changes.push_back({VersionAt(0), name});
     if (head->changes.size() > CatalogHead::kChangesMax) head->changes.erase(head->changes.begin());
     PutAt(0, Encode(*head));
     swap.next ? PutAt(1, Encode(*swap.next)) : view_->Delete(1);

@@ -30,10 +30,4 @@ Bytes DealPartitions(const Topology& topology, NodeId node, uint32_t shards) {
   return table;
 }
 
-Bytes ShardsByRemainder(uint32_t partitions, uint32_t shards) {
-  Bytes table;
-  for (PartitionId partition = 0; partition < partitions; ++partition) table += static_cast<char>(partition % shards);
-  return table;
-}
-
 }  // namespace dynamo

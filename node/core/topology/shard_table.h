@@ -15,8 +15,6 @@ namespace dynamo {
 //
 // Deals out the partitions of which the node is the first owner after the change in progress, and then its others.
 Bytes DealPartitions(const Topology& topology, NodeId node, uint32_t shards);
-// The table that releases before 0.3.0 use, and that they expect of others.
-Bytes ShardsByRemainder(uint32_t partitions, uint32_t shards);
 
 // The table may come from another node, or be empty.
 inline uint32_t ShardIn(std::string_view table, PartitionId partition, uint32_t shards) {

@@ -165,7 +165,7 @@ Status ApplyNote(Topology& next, const NoteOfSites& note) {
   for (const std::string& type : sites.TypesWith(note.site)) {
     if (note.stale && !sites.IsStaleFor(note.site)) {
       sites.stale = true;
-      note.stale_for_all ? sites.stale_for.clear() : static_cast<void>(sites.stale_for.insert(note.site));
+      sites.stale_for.insert(note.site);
     }
     if (sites.stale || type == kTablesType || !CheckPairing(next, type, note.site, note.types)) continue;
     Sharing& sharing = sites.types[type];

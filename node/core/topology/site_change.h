@@ -37,7 +37,6 @@ struct NoteOfSites {
   bool stale = false;                   // Instead, `site` has shown that this one is stale.
   std::set<std::string> restored = {};  // Or these types are about to be restored.
   std::set<std::string> seeded = {};    // All sites of these types have sent their earlier data.
-  bool stale_for_all = false;           // With `stale`: a member's release cannot store which site has shown it.
   ClusterId restored_from = {};         // With `restored`: the cluster of the backup, if that is another one.
 };
 

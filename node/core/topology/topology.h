@@ -137,7 +137,7 @@ struct Topology {
   // The largest N of any bucket type, now or after the change in progress. Placement and moves use it.
   uint32_t LargestN() const;
   bool HasConsistentTypes() const;
-  // A type was ever deleted, or the sites have details that release 0.2.0 cannot read.
+  // A type was ever deleted, or the sites have details that format 8 lacks.
   bool NeedsFormat9() const;
 
   friend bool operator==(const Topology&, const Topology&) = default;

@@ -155,7 +155,7 @@ class AdminHandler {
   // `answer` is this node's admin API, which gets the calls of other members.
   virtual void SetAdminApi(std::function<Async<AdminReply>(AdminCall)> answer) = 0;
   // Passes the call to the admin API of each of these members, this node included, and returns the answers in the same
-  // order. Errors: kUnavailable, kTimeout; kUnsupported: the member runs a release that does not take such calls.
+  // order. Errors: kUnavailable, kTimeout.
   virtual Async<std::vector<Result<AdminReply>>> CallMembers(std::vector<NodeId> members, AdminCall call) = 0;
   // Returns the epoch that contains the change, decided by a majority of the voters. Idempotent by operation id.
   // Errors are those of ApplyChange, and kUnavailable; kOverloaded; kQuorumUnmet: too few voters answered and

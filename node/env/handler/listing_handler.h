@@ -35,8 +35,8 @@ class ListingHandler {
   virtual ~ListingHandler() = default;
 
   // kInvalidArgument: empty type. kNotFound: no such bucket type. kTimeout. kUnavailable: this node has not joined a
-  // cluster, no owner of some partition is up, or a member runs a release without listings; also after the upgrade
-  // from such a release, until the names are collected (the message says how far that is).
+  // cluster, no owner of some partition is up, or the names are still being collected (the message says how far that
+  // is).
   virtual Async<Result<NamePage>> List(ListRequest request) = 0;
 };
 

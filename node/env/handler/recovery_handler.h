@@ -50,7 +50,7 @@ struct TableRestore {
   std::string pin = {};
 };
 
-// kUnsupported: the cluster has no log, or a member's release is too old; the message says what to do. kUnavailable,
+// kUnsupported: the cluster has no log; the message says what to do. kUnavailable,
 // kTimeout, kOverloaded: the catalog, a partition or the destination does not answer. kStorage, kReadOnly: the
 // destination refuses the request.
 class RecoveryHandler {

@@ -33,7 +33,7 @@ struct CommandsReply {
   std::vector<redis::Reply> replies;
   uint32_t copies = 0;                    // The nodes that have stored the write by now.
   std::vector<std::string> unknown = {};  // Commands that scripts have called, and that there are not.
-  int protocol = 2;  // Of the request. Between nodes replies travel in it, since earlier releases pass them on unread.
+  int protocol = 2;                       // Of the request. Between nodes replies travel in it.
   // Not 0: the replies would have so many bytes, which is above `reply_bytes_max`. There are none, and nothing changed.
   size_t withheld_bytes = 0;
   bool at_limit = false;  // These two are as in redis::Results.

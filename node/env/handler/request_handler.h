@@ -158,7 +158,6 @@ class RequestHandler {
 
   // kNotFound: no such bucket type. kUnavailable: this node has not joined a cluster.
   virtual Async<Result<BucketProperties>> GetProperties(std::string type, std::string bucket) = 0;
-  // Also kConflict: allow_mult would differ from that of the type, and a member runs a release that cannot read it.
   virtual Async<Status> SetProperties(std::string type, std::string bucket, BucketPropertiesChange change) = 0;
   // Sets the defaults of all buckets of the type. GetProperties returns them for an empty bucket name.
   virtual Async<Status> SetTypeProperties(std::string type, BucketPropertiesChange change) = 0;

@@ -7,7 +7,6 @@
 
 #include "node/env/async/shard_call.h"
 #include "node/env/async/task_group.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/admin/locate.h"
 #include "node/service/admin/report_codec.h"
 #include "node/service/records/key_properties.h"
@@ -174,9 +173,9 @@ Async<Result<uint64_t>> NodeAdmin::Change(TopologyChange change) {
   // Other removed nodes might agree to the change, and the cluster would never learn of it.
   if (Removed()) co_return Fail(shards_->front()->context().WhyNotServing());
   Shard& here = *shards_->front();
-  if (here.context().has_topology() && UsesAllowMult(here.router().buckets())) {
-    const Status speak = CheckSupport(*here.context().view(), NewcomersOf(change), kRelease011Version, "allow_mult");
-    if (!speak) co_return Fail(speak.error());
+  if (here.context().has_topology()) {
+    const Status may_join = CheckMayJoin(*here.context().view(), NewcomersOf(change));
+    if (!may_join) co_return Fail(may_join.error());
   }
   if (auto* sites = std::get_if<ChangeSites>(&change.what)) {
     sites->own_name = here.context().config->site_name;

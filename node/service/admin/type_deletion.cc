@@ -54,10 +54,9 @@ Async<Result<uint64_t>> TypeDeletion::Delete(TopologyChange change) {
   };
   if (Status serving = shard_->CheckServing(); !serving) co_return Fail(std::move(serving.error()));
   if (shard_->catch_up) static_cast<void>(co_await shard_->catch_up());
-  Status empty = CheckMembersSupport(*shard_->view(), kRelease030Version, "the deletion of a bucket type");
-  if (!empty) co_return Fail(std::move(empty.error()));
   if (const auto valid = ApplyChange(shard_->topology(), change); !valid) co_return Fail(valid.error());
   // Clients of a type that is in use must not notice the attempt.
+  Status empty;
   if (shard_->HasType(name)) empty = co_await AskAllMembers(name, /*leftovers=*/false);
   if (!empty) co_return refuse(empty.error());
 

@@ -125,15 +125,6 @@ Async<Status> BackupCreation::Run() {
 Async<Status> BackupCreation::WriteContent() {
   const bool has_tables = std::ranges::count(types_, kTablesType) > 0 && HasTables(node_->shard->topology());
   if (!has_tables) co_return co_await WriteTrees();
-  if (!is_base_ && !node_->tables->catalog()->CheckMembersSeal("")) {
-    // Without a member that is known to be older, users count on a cut.
-    if (CheckMembersSupport(*node_->shard->view(), kRelease030Version, "", UnknownRelease::kIgnored)) {
-      AddGap(progress_.get(),
-             "the tables are not of one instant, and may have parts of transactions: the release of a member is "
-             "unknown, because that member has been down since this node started");
-    }
-    co_return co_await WriteTrees();
-  }
   TableCut reader(node_, progress_);
   const Status written = co_await reader.During(WriteTrees());
   // Otherwise a gap names the partitions, and a restore leaves the tables unfinished.

@@ -9,7 +9,6 @@
 
 #include "common/base/text.h"
 #include "node/env/async/task_group.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/backup/earlier_hints.h"
 #include "node/service/backup/restored_tables.h"
 #include "node/service/backup/running_mark.h"
@@ -206,11 +205,6 @@ Async<Status> Restore::RunFrom(const BackupNode* node, BackupProgressPtr progres
   const Result<peer::BackupManifest> manifest = co_await ReadManifest(job, std::move(place));
   if (!manifest) co_return Fail(manifest.error());
   if (job.Covers(kTablesType)) progress->cut_us = manifest->cut().time_us();
-  if (job.Covers(kTablesType) && !manifest->cut().files().empty()) {
-    const Status upgraded =
-        CheckMembersSupport(*shard_->view(), kRelease030Version, "a restore of these tables", UnknownRelease::kIgnored);
-    if (!upgraded) co_return upgraded;
-  }
   LeaveOutDeletedTypes(shard_->topology(), *manifest, progress.get(), &run);
   Result<std::vector<CreateBucketType>> missing = MissingTypes(job, *manifest);
   if (!missing) co_return Fail(std::move(missing.error()));

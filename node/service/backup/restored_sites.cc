@@ -1,7 +1,6 @@
 #include "node/service/backup/restored_sites.h"
 
 #include "node/env/async/task_group.h"
-#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 
@@ -50,13 +49,8 @@ Async<Status> RestoredSites::Admit(uint64_t run, ClusterId origin) {
           fmt::format("the clocks of site {} and of this site are more than {} s apart; correct them before a restore",
                       site, apart_max / 1'000'000));
   }
-  // Rules 12 and 15. Until all members can store the origin, the topology refuses only that of a known site.
-  const Topology& topology = sites_->shard->topology();
-  const bool is_of_site = std::ranges::any_of(topology.sites.others,
-                                              [origin](const auto& other) { return other.second.cluster == origin; });
-  if (origin == topology.cluster ||
-      (!is_of_site && !CheckMembersSupport(*sites_->shard->view(), kRelease030Version, "")))
-    origin = {};
+  // Rules 12 and 15.
+  if (origin == sites_->shard->topology().cluster) origin = {};
   TopologyChange change{{}, {}, NoteOfSites{.restored = types_, .restored_from = origin}};
   co_return (co_await sites_->change_topology(std::move(change))).map([](uint64_t) {});
 }

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "node/protocol/protocol_versions.h"
 
 namespace dynamo {
 
@@ -105,12 +104,12 @@ bool ShardContext::Supports(NodeId node, uint32_t version) const {
 }
 
 ShardIndex ShardContext::ShardAt(NodeId member, PartitionId partition) const {
-  const NodeInfo& info = view_->nodes.at(member);
-  if (info.shards <= 1) return 0;
-  if (info.protocol_version < kRelease030Version) return partition % info.shards;
-  // A message for one partition always finds its shard.
+  const auto info = view_->nodes.find(member);
+  if (info != view_->nodes.end() && info->second.shards <= 1) return 0;
   const auto table = view_->shard_tables->find(member);
-  return table == view_->shard_tables->end() ? partition : ShardIn(table->second, partition, info.shards);
+  // A message for one partition always finds its shard.
+  if (info == view_->nodes.end() || table == view_->shard_tables->end()) return partition;
+  return ShardIn(table->second, partition, info->second.shards);
 }
 
 const BucketType* ShardContext::TypeOf(const ObjectKey& key) const {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/service/consistent/lane.h"
 #include "node/service/consistent/ranges.h"
 
 namespace dynamo::consistent {
@@ -65,7 +66,7 @@ Async<Result<std::unique_ptr<StorageScanner>>> Group::OpenSnapshot() {
 }
 
 Async<Status> Group::AwaitMerge() {
-  constexpr Duration kNoticeWithin = 5 * Notices::kDelay;
+  constexpr Duration kNoticeWithin = 5 * Lane::kNoticeDelay;
   const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
   if (!context.majorities().IsPresent(shard_->self) || !sender.ReachesMajority()) co_return Status{};
   if (co_await acceptor.AwaitMerge(shard_->Now() + kNoticeWithin)) co_return Status{};

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "node/protocol/messages.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/consistent/group_messages.h"
 #include "node/service/consistent/sender.h"
 
@@ -49,7 +48,7 @@ std::optional<GroupBatches::Kind> GroupBatches::KindOf(NodeId owner, const peer:
   if (request.has_accept()) return Kind::kSteps;
   if (request.has_confirm()) return Kind::kConfirmations;
   const bool is_part = request.call().is_part() && request.call().mode() != peer::GroupCall::CHANGE;
-  return is_part && shard_->Supports(owner, kRelease030Version) ? std::optional(Kind::kParts) : std::nullopt;
+  return is_part ? std::optional(Kind::kParts) : std::nullopt;
 }
 
 void GroupBatches::Send(GroupContext* group, NodeId owner, const peer::GroupRequest& request, SharedBytes body,

@@ -8,7 +8,6 @@
 
 #include "node/core/topology/disaster_recovery.h"
 #include "node/protocol/messages.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/consistent/group_batches.h"
 #include "node/service/consistent/group_messages.h"
 
@@ -144,12 +143,6 @@ NodeId GroupContext::BestOwner() {
 NodeId GroupContext::ExpectedLeader() {
   const NodeId last = highest_term_.node;
   return majorities().IsPresent(last) && shard->TakesWrites(last) && !HasResigned(last) ? last : BestOwner();
-}
-
-bool GroupEnv::MayCarryReceipts() {
-  carries_receipts =
-      carries_receipts || (HasTables(shard->topology()) && CheckMembersSupport(*shard->view(), kRelease030Version, ""));
-  return carries_receipts;
 }
 
 void GroupEnv::OnCallsRan(TimePoint began) {

@@ -71,11 +71,8 @@ struct GroupEnv {
 
   // Calls have run long in this wake-up, so those of other groups wait for the next.
   bool turn_is_used = false;
-  bool carries_receipts = false;
 
   void OnCallsRan(TimePoint began);
-  // Whether no member can return to release 0.2.0, whose leaders would ignore carried receipts.
-  bool MayCarryReceipts();
 };
 
 using Answer = Result<peer::GroupAnswer>;

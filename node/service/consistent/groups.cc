@@ -30,7 +30,7 @@ Groups::Groups(LocalShard* shard, AntiEntropy* anti_entropy)
     : shard_(shard),
       batches_(shard),
       notices_(shard),
-      lane_(shard, &notices_),
+      lane_(shard),
       env_{shard, &batches_, &lane_},
       catch_ups_(shard->env.scope, anti_entropy) {
   shard->peer_handlers.Add(this, &Groups::OnRequest);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "node/core/consistent/step_list.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/consistent/round.h"
 
 namespace dynamo::consistent {
@@ -47,12 +46,11 @@ Async<Lane::Outcome> Lane::Decide(NextStep step) {
   co_return flight->entries[place].outcome;
 }
 
-bool Lane::FindReceivers(GroupContext* group, std::vector<NodeId>* receivers) const {
+void Lane::FindReceivers(GroupContext* group, std::vector<NodeId>* receivers) const {
   const Majorities& majorities = group->majorities();
   *receivers = majorities.present;
   if (!majorities.future.empty()) *receivers = majorities.All();
   std::erase_if(*receivers, [this](NodeId owner) { return owner == shard_->self || !shard_->IsUp(owner); });
-  return std::ranges::all_of(*receivers, [this](NodeId owner) { return shard_->Supports(owner, kRelease030Version); });
 }
 
 Lane::Outbox& Lane::OutboxOf(NodeId owner, PartitionId partition) {
@@ -77,11 +75,12 @@ Async<> Lane::Propose() {
   for (size_t place = 0; place < flight->entries.size(); ++place) {
     Entry& entry = flight->entries[place];
     const NextStep& step = entry.step;
-    if (!step.group->majorities().IsPresent(shard_->self) || !FindReceivers(step.group, &receivers_) ||
+    if (!step.group->majorities().IsPresent(shard_->self) ||
         !step.acceptor->TryStore(step.proposal, flight->at, &staged)) {
       End(flight.get(), &entry, Outcome::kUndecided);
       continue;
     }
+    FindReceivers(step.group, &receivers_);
     entry.awaited = 1 + receivers_.size();
     entry.agreed.reserve(entry.awaited);
     for (const NodeId owner : receivers_) AddStep(owner, flight, place);
@@ -189,10 +188,10 @@ void Lane::End(Flight* flight, Entry* entry, Outcome outcome) {
 // ---- Notices
 
 void Lane::OnDecided(GroupContext* group, const Slot& step) {
-  if (!FindReceivers(group, &receivers_)) return notices_->OnDecided(group, step);
+  FindReceivers(group, &receivers_);
   for (const NodeId owner : receivers_) OutboxOf(owner, group->id.partition).decided.emplace_back(group, step);
   if (std::exchange(sends_notices_soon_, true)) return;
-  shard_->env.clock->At(shard_->Now() + Notices::kDelay, [this] {
+  shard_->env.clock->At(shard_->Now() + kNoticeDelay, [this] {
     sends_notices_soon_ = false;
     SendNotices();
   });

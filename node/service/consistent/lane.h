@@ -6,6 +6,7 @@
 // leaves.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
@@ -13,14 +14,15 @@
 #include <vector>
 
 #include "node/service/consistent/acceptor.h"
-#include "node/service/consistent/notices.h"
 
 namespace dynamo::consistent {
 
 class Lane {
  public:
-  // Both, and all groups, outlive it.
-  Lane(LocalShard* shard, Notices* notices) : shard_(shard), notices_(notices) {}
+  static constexpr Duration kNoticeDelay = std::chrono::milliseconds(10);
+
+  // `shard` and all groups outlive it.
+  explicit Lane(LocalShard* shard) : shard_(shard) {}
 
   struct NextStep {
     GroupContext* group = nullptr;
@@ -33,7 +35,8 @@ class Lane {
   enum class Outcome : uint8_t { kMerged, kDecided, kUndecided, kLate };
   Async<Outcome> Decide(NextStep step);
 
-  // Tells the other owners within Notices::kDelay, unless the group's next step does.
+  // Tells the other owners within kNoticeDelay, unless the group's next step does. A lost notice only delays the merge
+  // of the step (rule 3).
   void OnDecided(GroupContext* group, const Slot& step);
   void SendNotices();
 
@@ -48,8 +51,8 @@ class Lane {
     std::vector<std::pair<GroupContext*, Slot>> decided = {};
   };
 
-  // The other owners that are up. False: one of them is of an earlier release.
-  bool FindReceivers(GroupContext* group, std::vector<NodeId>* receivers) const;
+  // The other owners that are up.
+  void FindReceivers(GroupContext* group, std::vector<NodeId>* receivers) const;
   Outbox& OutboxOf(NodeId owner, PartitionId partition);
   Async<> Propose();
   void AddStep(NodeId owner, const std::shared_ptr<Flight>& flight, size_t place);
@@ -63,7 +66,6 @@ class Lane {
   void End(Flight* flight, Entry* entry, Outcome outcome);
 
   LocalShard* shard_;
-  Notices* notices_;
   std::shared_ptr<Flight> next_;  // The steps of this wake-up.
   std::map<std::pair<NodeId, ShardIndex>, Outbox> outboxes_;
   std::vector<NodeId> receivers_;  // Only keeps its memory.

@@ -236,7 +236,7 @@ Async<Status> Leader::ServeSome() {
   if (bytes > ValueRoom::kSmallBytes || shard_->Now() - began > kLongRun) group_->env->on_slow_work();
   std::vector<std::tuple<OnAnswer, TimePoint, peer::GroupAnswer>> answers;
   using enum StepBuilder::Receipts;
-  StepBuilder::Receipts receipts = group_->env->MayCarryReceipts() ? kCarried : kStored;
+  StepBuilder::Receipts receipts = kCarried;
   for (Answer& result : results) {
     // Its sender may be clearing a stored receipt.
     if (IsEmptyChange(queue_.front().call)) receipts = kStored;

@@ -7,36 +7,26 @@
 
 namespace dynamo::consistent {
 
-peer::GroupNotices::Notice& Notices::NoticeOf(GroupContext* group, Duration delay) {
-  if (const TimePoint at = shard_->Now() + delay; at < flush_at_) {
-    flush_at_ = at;
-    shard_->env.clock->At(at, [this] { shard_->env.scope->Spawn(Flush()); });
-  }
-  Due& due = due_[group->id];
-  due.group = group;
-  due.notice.set_type(group->id.type);
-  due.notice.set_partition(group->id.partition);
-  return due.notice;
+peer::GroupNotices::Notice& Notices::NoticeOf(GroupContext* group) {
+  if (due_.empty()) shard_->env.clock->At(shard_->Now(), [this] { shard_->env.scope->Spawn(Flush()); });
+  peer::GroupNotices::Notice& notice = due_[group->id];
+  notice.set_type(group->id.type);
+  notice.set_partition(group->id.partition);
+  return notice;
 }
 
-void Notices::OnDecided(GroupContext* group, const Slot& step) {
-  NoticeOf(group, kDelay).set_decided(EncodeSlot(step));
-}
+void Notices::OnResigned(GroupContext* group) { NoticeOf(group).set_resigned(true); }
 
-void Notices::OnResigned(GroupContext* group) { NoticeOf(group, Duration(0)).set_resigned(true); }
-
-void Notices::OnBusy(GroupContext* group) { NoticeOf(group, Duration(0)).set_busy(true); }
+void Notices::OnBusy(GroupContext* group) { NoticeOf(group).set_busy(true); }
 
 Async<> Notices::Flush() {
-  flush_at_ = TimePoint::max();
   std::map<std::pair<NodeId, ShardIndex>, peer::GroupNotices> messages;
-  for (const auto& [id, due] : std::exchange(due_, {})) {
-    const bool for_senders = due.notice.resigned() || due.notice.busy();
-    for (const NodeId node : for_senders ? shard_->topology().MemberIds() : due.group->majorities().All()) {
+  for (const auto& [id, notice] : std::exchange(due_, {})) {
+    for (const NodeId node : shard_->topology().MemberIds()) {
       if (node == shard_->self || !shard_->IsUp(node) || !shard_->view()->nodes.contains(node)) continue;
       peer::GroupNotices& message = messages[{node, shard_->ShardAt(node, id.partition)}];
       dynamo::ToProto(*shard_, {id.partition, 0}, message.mutable_range());
-      *message.add_notices() = due.notice;
+      *message.add_notices() = notice;
     }
   }
   std::vector<Async<Result<peer::Done>>> calls;

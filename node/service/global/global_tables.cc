@@ -1,5 +1,6 @@
 #include "node/service/global/global_tables.h"
 
+#include "node/protocol/protocol_versions.h"
 #include "node/service/global/partition_replica.h"
 #include "node/service/global/replica_changes.h"
 #include "node/service/global/replica_keeper.h"

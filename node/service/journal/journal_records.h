@@ -6,7 +6,7 @@
 //   T shard half slot            a part of a shard's tail: the notes of one batch
 //   T shard 0                    the last generation of that tail whose notes are all in chunks
 //
-// All are in ColumnFamily::kNames, above every key index, where release 0.2.0 leaves them alone.
+// All are in ColumnFamily::kNames, above every key index.
 #pragma once
 
 #include <array>

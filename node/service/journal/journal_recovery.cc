@@ -50,7 +50,7 @@ Async<Result<std::map<PartitionId, JournalState>>> LoadJournalStates(Storage* st
   co_return states;
 }
 
-Async<Result<JournalLife>> RecoverJournals(ShardEnv env, uint64_t boot) {
+Async<Result<uint64_t>> RecoverJournals(ShardEnv env, uint64_t boot) {
   const auto stored = co_await env.storage->Get(ColumnFamily::kMeta, kJournalLifeKey);
   if (!stored) co_return Fail(stored.error());
   const auto last_loss = co_await env.storage->Get(ColumnFamily::kMeta, kLastLossKey);
@@ -58,18 +58,18 @@ Async<Result<JournalLife>> RecoverJournals(ShardEnv env, uint64_t boot) {
   const Bytes mark = stored->value_or(Bytes());
   ByteReader in(mark);
   const bool is_last = in.U8() == kJournalLifeFormat && in.U64() + 1 == boot;
-  JournalLife life{in.U64(), /*follows_earlier_release=*/boot > 1 && !is_last};
+  uint64_t life = in.U64();
 
   Result<WriteOps> ops = Fail(Errc::kCorrupt, is_last ? "tables were dropped" : "the last start kept no journals");
-  if (is_last && *last_loss != std::to_string(boot)) ops = co_await ChunksOfTails(env, boot - 1, life.first_boot);
+  if (is_last && *last_loss != std::to_string(boot)) ops = co_await ChunksOfTails(env, boot - 1, life);
   if (!ops && ops.error().code != Errc::kCorrupt) co_return Fail(std::move(ops.error()));
   if (!ops) {
     if (boot > 1) env.log.Info("journals_begin_again reason={}", Quoted(ops.error().message));
-    life.first_boot = boot;
+    life = boot;
     ops = WriteOps();
   }
   ops->push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, kJournalLifeKey, Bytes(1, kJournalLifeFormat)});
-  for (const uint64_t number : {boot, life.first_boot}) ByteWriter(&ops->back().value).U64(number);
+  for (const uint64_t number : {boot, life}) ByteWriter(&ops->back().value).U64(number);
   co_return (co_await WriteAndSync(env.storage, *std::move(ops))).map([life] { return life; });
 }
 

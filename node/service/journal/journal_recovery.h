@@ -12,15 +12,10 @@ namespace dynamo {
 // In ColumnFamily::kMeta: the last start that kept journals, and their life.
 inline constexpr char kJournalLifeKey[] = "journals";
 
-struct JournalLife {
-  uint64_t first_boot = 0;
-  bool follows_earlier_release = false;  // The last start has kept no journals.
-};
-
 // Moves the tails of the last start into chunks (rule J2). A new life begins instead, in which no journal or cursor of
 // the old one counts, if the last start kept no journals, if this one has dropped tables, or if a tail is damaged
-// (rules J4 and J6).
-Async<Result<JournalLife>> RecoverJournals(ShardEnv env, uint64_t boot);
+// (rules J4 and J6). Returns the life: the number of its first start.
+Async<Result<uint64_t>> RecoverJournals(ShardEnv env, uint64_t boot);
 
 // Of all lives. One that is malformed counts as a state of another life.
 Async<Result<std::map<PartitionId, JournalState>>> LoadJournalStates(Storage* storage);

@@ -48,7 +48,7 @@ struct ListingCoordinator::Progress {
   // Why partitions have no answer.
   bool other_owners = false;  // By the topology of a node that was asked.
   bool incomplete = false;    // Their names are still being collected.
-  std::string without_listings = {}, failure = {};
+  std::string failure = {};
   bool consistent = false;  // An owner may then be silent because it waits for a majority.
 };
 
@@ -93,11 +93,7 @@ void ListingCoordinator::OnAnswer(NodeId node, const std::vector<PartitionId>& a
   progress->round.OnFailure(node);
   const Member* member = topology.Find(node);
   const std::string name = member == nullptr ? ToString(node) : member->name;
-  if (refused.error().code == Errc::kUnsupported) {
-    progress->without_listings += (progress->without_listings.empty() ? "" : ", ") + name;
-  } else {
-    progress->failure = "; " + name + ": " + refused.error().message;
-  }
+  progress->failure = "; " + name + ": " + refused.error().message;
 }
 
 Async<bool> ListingCoordinator::CatchUp() {
@@ -109,10 +105,6 @@ Async<bool> ListingCoordinator::CatchUp() {
 Error ListingCoordinator::WhyNotDone(const Progress& progress) const {
   if (shard_->Now() >= progress.deadline) {
     return {Errc::kTimeout, "not all names were read in time" + progress.failure};
-  }
-  if (!progress.without_listings.empty()) {
-    return {Errc::kUnavailable,
-            "listings need a newer release at all members; upgrade first: " + progress.without_listings};
   }
   const std::string partitions =
       fmt::format("{} of {} partitions", progress.round.uncovered(), shard_->topology().partitions);

@@ -7,7 +7,6 @@
 
 #include "common/base/bytes.h"
 #include "node/protocol/messages.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/membership/peer_call.h"
 
 namespace dynamo {
@@ -99,8 +98,6 @@ Result<Topology> Draw(const CreateCluster& request, const std::vector<NodeInfo>&
   while (spec.ring_seed == 0) spec.ring_seed = random.Secret();
   spec.context_secret = DrawSecret(random);
   for (size_t i = 0; i < nodes.size(); ++i) {
-    if (!spec.sites.name.empty() && nodes[i].protocol_version < kRelease020Version)
-      return Fail(Errc::kConflict, "create: the release of " + nodes[i].name + " has no sites; upgrade it first");
     const CreateMember& asked = request.members[i];
     Member member;
     member.id = nodes[i].id;

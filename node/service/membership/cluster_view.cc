@@ -11,13 +11,8 @@ namespace dynamo {
 
 Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature,
                            UnknownRelease unknown) {
-  return CheckSupport(view, view.topology->members, version, feature, unknown);
-}
-
-Status CheckSupport(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version,
-                    std::string_view feature, UnknownRelease unknown) {
   std::string older;
-  for (const Member& member : nodes) {
+  for (const Member& member : view.topology->members) {
     const auto known = view.nodes.find(member.id);
     if (known == view.nodes.end() ? unknown == UnknownRelease::kIgnored : known->second.protocol_version >= version) {
       continue;
@@ -33,39 +28,14 @@ Status CheckSupport(const ClusterView& view, const std::vector<Member>& nodes, u
                           feature, version, older));
 }
 
-Status CheckMembersCanRead(const ClusterView& view, const Topology& next) {
-  std::vector<Member> newcomers = next.members;
-  std::erase_if(newcomers, [&](const Member& member) { return view.topology->Find(member.id) != nullptr; });
-  // Once all members can, they store in the fences of tables what release 0.2.0 cannot read.
-  if (HasTables(next) && CheckMembersSupport(view, kRelease030Version, "", UnknownRelease::kIgnored)) {
-    Status reads =
-        CheckSupport(view, newcomers, kRelease030Version, "the bucket type tables", UnknownRelease::kIgnored);
-    if (!reads) return reads;
+Status CheckMayJoin(const ClusterView& view, const std::vector<Member>& newcomers) {
+  for (const Member& newcomer : newcomers) {
+    const auto known = view.nodes.find(newcomer.id);
+    if (known == view.nodes.end() || known->second.protocol_version >= kProtocolVersions.oldest) continue;
+    return Fail(Errc::kConflict, fmt::format("{} runs release {}, which is too old: {}", newcomer.name,
+                                             known->second.software_version, kUpgradeStep));
   }
-  if (HasSharedTables(next)) {
-    Status exchanges = CheckSupport(view, HasSharedTables(*view.topology) ? newcomers : next.members,
-                                    kRelease030Version, "the sharing of tables");
-    if (!exchanges) return exchanges;
-  }
-  if (next.NeedsFormat9())
-    return CheckSupport(view, view.topology->NeedsFormat9() ? newcomers : next.members, kRelease030Version,
-                        "a deleted bucket type, or what the cluster knows of its sites,");
-  // A member that is down may be of an unknown release.
-  if (HasRedisKeys(next) && CheckMembersSupport(view, kRelease020Version, "", UnknownRelease::kIgnored)) {
-    Status reads = CheckSupport(view, newcomers, kRelease020Version, "the bucket type redis", UnknownRelease::kIgnored);
-    if (!reads) return reads;
-  }
-  if (!next.sites.name.empty())
-    return CheckSupport(view, view.topology->sites.name.empty() ? next.members : newcomers, kRelease020Version,
-                        "a site");
-  if (next.HasConsistentTypes()) {
-    Status votes = CheckSupport(view, view.topology->HasConsistentTypes() ? newcomers : next.members,
-                                kRelease020Version, "a consistent bucket type");
-    if (!votes) return votes;
-  }
-  if (!HasCrdts(next)) return {};
-  return CheckSupport(view, HasCrdts(*view.topology) ? newcomers : next.members, kRelease011Version,
-                      "a bucket type of counters or sets");
+  return {};
 }
 
 }  // namespace dynamo

@@ -53,13 +53,9 @@ enum class UnknownRelease { kOlder, kIgnored };
 // members speak it. The message names the others; a member that is down counts by the release that it ran last.
 Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature,
                            UnknownRelease unknown = UnknownRelease::kOlder);
-// As CheckMembersSupport, for nodes that are to become members while the feature is in use.
-Status CheckSupport(const ClusterView& view, const std::vector<Member>& nodes, uint32_t version,
-                    std::string_view feature, UnknownRelease unknown = UnknownRelease::kOlder);
 
-// Call it before the view's topology is replaced by `next`. With the first consistent type, or type of counters or
-// sets, all members must be able to read it, then each new member. Likewise, new members must read the Redis keys that
-// the others write. kConflict: as CheckMembersSupport.
-Status CheckMembersCanRead(const ClusterView& view, const Topology& next);
+// Gossip through members of the previous release can tell of nodes that this one cannot connect to. kConflict: one of
+// the `newcomers` is such a node.
+Status CheckMayJoin(const ClusterView& view, const std::vector<Member>& newcomers);
 
 }  // namespace dynamo

@@ -20,8 +20,6 @@ struct MembershipConfig {
   size_t updates_per_message = 8;    // Piggybacked on a ping or an ack.
   Duration clock_ahead_max = HybridClock::kAheadMax;  // If two clocks differ by more, one of them is wrong.
   FailureDetectorConfig failure_detector;
-  // False during an upgrade, in which members of the earlier release expect ShardsByRemainder.
-  bool deals_partitions = true;
   HostPort redis_address;  // Of this node, for clients of Redis Cluster. Port 0: none.
 };
 

@@ -36,8 +36,7 @@ std::string_view MembershipContext::ShardTableOf(NodeId member) const {
 void MembershipContext::MakeOwnShardTable() {
   const uint32_t shards = table.self().shards;
   if (topology == nullptr || shards == 1 || !ShardTableOf(self_id()).empty()) return;
-  SetShardTable(self_id(), config.deals_partitions ? DealPartitions(*topology, self_id(), shards)
-                                                   : ShardsByRemainder(topology->partitions, shards));
+  SetShardTable(self_id(), DealPartitions(*topology, self_id(), shards));
 }
 
 void MembershipContext::Refresh() {

@@ -73,7 +73,7 @@ bool DropOldestReset(BucketMap* map) {
 }
 
 Bytes EncodeMap(const BucketMap& map) {
-  // An older release reads only the first format.
+  // Members compare the hashes of their encodings, so all releases choose the format alike.
   const uint8_t format = UsesAllowMult(map) ? kFormatWithAllowMult : kFormat;
   Bytes encoded;
   ByteWriter out(&encoded);

@@ -232,7 +232,7 @@ void PutOperation::PerformAll(const ReplicatedWrite::Actions& actions) {
 bool PutOperation::SendInBatch(const Send& request) {
   // Pending owners, which are not counted, must be sent the write first.
   if (sends_unbatched_ || !request.counted || request.uses_client_deadline || request.to.fallback_for) return false;
-  if (!shard_->write_batches.Takes(request.to.node, *message_, task_.deadline)) return false;
+  if (!shard_->write_batches.Takes(*message_, task_.deadline)) return false;
   auto done = [op = shared_from_this(), request](const Result<WriteBatches::Outcome>& stored) {
     if (!stored) return op->OnResponse(request, Fail(stored.error()));
     if (*stored == WriteBatches::Outcome::kStored) return op->OnReply(request, op->ReplyOfStored());

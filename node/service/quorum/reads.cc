@@ -7,7 +7,6 @@
 #include "common/base/backoff.h"
 #include "node/core/replication/local_state.h"
 #include "node/core/values/encoded_value.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/quorum_errors.h"
 #include "node/service/records/key_properties.h"
 
@@ -104,8 +103,7 @@ bool ComparesTheRest(LocalShard* shard, const OwnerCopy& copy, size_t owners_ask
 Async<> CompareTheRest(LocalShard* shard, GetPlan plan, std::vector<NodeId> asked, Hash128 digest) {
   std::vector<NodeId> rest;
   for (const ReplicaTarget& target : plan.replicas.plan.targets) {
-    const bool answers = !target.fallback_for && shard->Supports(target.node, kRelease020Version);
-    if (answers && std::ranges::count(asked, target.node) == 0) rest.push_back(target.node);
+    if (!target.fallback_for && std::ranges::count(asked, target.node) == 0) rest.push_back(target.node);
   }
   if (rest.empty()) co_return;
   const TimePoint late = shard->Now() + shard->config->hedge_after_min;

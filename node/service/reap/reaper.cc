@@ -94,8 +94,6 @@ Async<Result<ReapGeneration>> Reaper::AskGeneration(PartitionId partition, NodeI
         *answered = member;
         co_return state->reap_generation();
       }
-      // No member reaps while one runs a release without reaping.
-      if (!state && state.error().code == Errc::kUnsupported) co_return 0;
     }
     if (shard_->removed() || shard_->rolled_back) co_return Fail(shard_->WhyNotServing());
     co_await shard_->env.Sleep(kAskAgain);

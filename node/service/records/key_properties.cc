@@ -50,8 +50,6 @@ Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool b
       return Fail(Errc::kInvalidArgument, "Invalid bucket properties: a consistent type has no siblings");
     if (type.datatype)
       return Fail(Errc::kInvalidArgument, "Invalid bucket properties: allow_mult is fixed for types with a datatype");
-    // An older release cannot read what such a bucket stores.
-    if (Status all = CheckMembersSupport(*shard.view(), kRelease011Version, "allow_mult"); !all) return all;
   }
   if (!before || after != false || !redis::DatabaseIn(bucket.type, bucket.bucket)) return {};
   return Fail(Errc::kInvalidArgument, "Invalid bucket properties: a database of Redis needs allow_mult");

@@ -22,7 +22,7 @@ bool MayBePatched(const ObjectKey& key);
 bool WritesReachAnOwner(const ShardContext& shard, const std::string& type, const std::string& bucket);
 // Whether buckets of the type keep siblings, unless their allow_mult says otherwise.
 bool AllowMultOf(const BucketType& type);
-// kInvalidArgument, kConflict: the values of the bucket, or older releases, do not allow this change of allow_mult.
+// kInvalidArgument: the values of the bucket do not allow this change of allow_mult.
 Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool before, std::optional<bool> after);
 // kInvalidArgument: the key belongs to the tables, which only their own API may read and write.
 Status CheckOpenToClients(const ShardContext& shard, const ObjectKey& key);

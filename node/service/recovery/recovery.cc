@@ -112,8 +112,6 @@ Async<Result<LogStatus>> Recovery::SetLog(LogSettings settings) {
   if (!stops && settings.days > LogSettings::kDaysMax)
     co_return Fail(Errc::kInvalidArgument, fmt::format("the log keeps 1 to {} days", LogSettings::kDaysMax));
   if (!stops) {
-    const Status upgraded = tables_->catalog()->CheckMembersSeal("the log of tables");
-    if (!upgraded) co_return Fail(Errc::kUnsupported, upgraded.error().message);
     const Result<uint32_t> days = settings.days != 0 ? settings.days : co_await LongestDays(settings.url);
     if (!days) co_return Fail(days.error());
     settings.days = *days;

@@ -24,10 +24,7 @@ peer::Copies PackCopies(const std::vector<OwnerCopy>& copies) {
 
 }  // namespace
 
-CopyServer::CopyServer(LocalShard* shard) : shard_(shard) {
-  shard->peer_handlers.Add(this, &CopyServer::OnGet);
-  shard->peer_handlers.Add(this, &CopyServer::OnDigestCheck);
-}
+CopyServer::CopyServer(LocalShard* shard) : shard_(shard) { shard->peer_handlers.Add(this, &CopyServer::OnGet); }
 
 // By the same topology this node owns what it is asked for. The sender may not know how many shards this node has.
 bool CopyServer::MayAnswer(const Hash128& position, const CopyTerms& terms) const {
@@ -96,19 +93,6 @@ Async<Result<peer::Copies>> CopyServer::AnswerFromDisk(std::vector<OwnerCopy> co
   std::vector<OwnerCopy> read = co_await AwaitAll(shard_->env.scope, std::move(reads));
   for (size_t i = 0; i < misses.size(); ++i) copies[misses[i].place] = std::move(read[i]);
   co_return PackCopies(copies);
-}
-
-void CopyServer::OnDigestCheck(NodeId /*from*/, peer::DigestCheck check, PeerReply<peer::DigestsChecked> reply) {
-  peer::DigestsChecked answer;
-  for (ByteReader objects(check.objects()); !objects.at_end();) {
-    const Hash128 position = objects.Hash(), digest = objects.Hash();
-    const CopyTerms terms{VersionOf(check.range()), objects.U64()};
-    if (!objects.ok()) return reply(Fail(Errc::kCorrupt, "digest check: malformed"));
-    const auto cached = shard_->store.cache().Peek(position);
-    const bool equal = cached && cached->digest == digest && !shard_->store.read_only() && MayAnswer(position, terms);
-    answer.mutable_equal()->push_back(equal ? 1 : 0);
-  }
-  reply(std::move(answer));
 }
 
 }  // namespace dynamo

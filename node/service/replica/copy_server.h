@@ -40,8 +40,6 @@ class CopyServer {
   OwnerCopy AnswerPeer(std::string_view name, const CopyTerms& terms, KeyPtr* placed);
   void OnGet(NodeId from, peer::CopiesGet get, PeerReply<peer::Copies> reply);
   Async<Result<peer::Copies>> AnswerFromDisk(std::vector<OwnerCopy> copies, std::vector<Miss> misses);
-  // The question of nodes before kRelease020Version.
-  void OnDigestCheck(NodeId from, peer::DigestCheck check, PeerReply<peer::DigestsChecked> reply);
 
   LocalShard* shard_;
 };

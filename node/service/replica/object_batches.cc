@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "node/env/async/task_group.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/base/sorted_reads.h"
 #include "node/service/replica/replica_server.h"
 
@@ -120,16 +119,12 @@ Async<std::vector<Status>> SendAll(LocalShard* shard, NodeId owner, std::vector<
   if (owner == shard->self) co_return co_await StoreHere(shard, std::move(objects), Caching::kNone, /*sync=*/true);
   std::vector<Status> results(objects.size());
   Group alone;
-  if (shard->Supports(owner, kRelease012Version)) {
-    const auto size_of = [](const SentObject& sent) { return std::pair(sent.key->partition, sent.object.size()); };
-    TaskGroup sending(shard->env.scope);
-    for (Group& group : GroupsFor(*shard, owner, objects, size_of)) {
-      sending.Spawn(SendGroup(shard, owner, &objects, std::move(group), &results, &alone));
-    }
-    co_await sending.WaitAll();
-  } else {
-    for (size_t i = 0; i < objects.size(); ++i) alone.push_back(i);
+  const auto size_of = [](const SentObject& sent) { return std::pair(sent.key->partition, sent.object.size()); };
+  TaskGroup sending(shard->env.scope);
+  for (Group& group : GroupsFor(*shard, owner, objects, size_of)) {
+    sending.Spawn(SendGroup(shard, owner, &objects, std::move(group), &results, &alone));
   }
+  co_await sending.WaitAll();
   for (size_t first = 0; first < alone.size(); first += kSingleMessages) {
     std::vector<Async<Status>> calls;
     const size_t end = std::min(first + kSingleMessages, alone.size());
@@ -142,7 +137,6 @@ Async<std::vector<Status>> SendAll(LocalShard* shard, NodeId owner, std::vector<
 
 Async<Result<std::vector<bool>>> AreAbsent(LocalShard* shard, NodeId owner, std::vector<KeyPtr> keys) {
   if (owner == shard->self) co_return co_await AreAbsentHere(shard, std::move(keys));
-  if (!shard->Supports(owner, kRelease012Version)) co_return Fail(Errc::kUnsupported, "a node of an earlier release");
   const auto size_of = [](const KeyPtr& key) { return std::pair(key->partition, key->storage_key.size()); };
   std::vector<bool> absent(keys.size());
   for (const Group& group : GroupsFor(*shard, owner, keys, size_of)) {

@@ -11,11 +11,11 @@
 namespace dynamo {
 
 // Stores the objects at a node that owns them, which may be this one. Returns for each whether it is on stable storage
-// there; errors as for ReplicaPut. Nodes of earlier releases get them one by one.
+// there; errors as for ReplicaPut.
 Async<std::vector<Status>> SendAll(LocalShard* shard, NodeId owner, std::vector<SentObject> objects);
 
 // Whether the owner, which may be this node, has neither an object nor a hint under these keys. Those that it cannot
-// read count as present. kUnsupported: it is of an earlier release.
+// read count as present.
 Async<Result<std::vector<bool>>> AreAbsent(LocalShard* shard, NodeId owner, std::vector<KeyPtr> keys);
 
 // The parts of ReplicaPutMany and of its answer.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/protocol/protocol_versions.h"
 #include "node/service/replica/local_shard.h"
 
 namespace dynamo {
@@ -14,9 +13,7 @@ std::optional<std::vector<NodeId>> ReadBatches::Choose(const std::vector<Replica
   if (count == 0) return others;
   others.reserve(targets.size());
   for (const ReplicaTarget& target : targets) {
-    if (target.node != shard_->self && !target.fallback_for && shard_->Supports(target.node, kRelease020Version)) {
-      others.push_back(target.node);
-    }
+    if (target.node != shard_->self && !target.fallback_for) others.push_back(target.node);
   }
   const TimePoint now = shard_->Now();
   const PeerLatency& latency = shard_->peers.latency();

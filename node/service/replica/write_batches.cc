@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "node/protocol/protocol_versions.h"
 #include "node/service/replica/object_batches.h"
 
 namespace dynamo {
@@ -14,12 +13,11 @@ constexpr size_t kBatchBytes = 256u << 10;
 
 }  // namespace
 
-bool WriteBatches::Takes(NodeId owner, const Bytes& object, TimePoint deadline) const {
+bool WriteBatches::Takes(const Bytes& object, TimePoint deadline) const {
   // Operations and patches make the owner read what they change.
   const bool ordinary =
       object.size() <= kBatchedObjectBytesMax && MergeMethodOf(object) == MergeMethod::kByVersionVector;
-  return ordinary && shard_->config->write_batch_min > 0 && deadline >= shard_->ReplicaDeadline(kBatchBytes) &&
-         shard_->Supports(owner, kRelease012Version);
+  return ordinary && shard_->config->write_batch_min > 0 && deadline >= shard_->ReplicaDeadline(kBatchBytes);
 }
 
 void WriteBatches::Add(NodeId owner, Write write) {

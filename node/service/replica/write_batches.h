@@ -29,7 +29,7 @@ class WriteBatches {
     std::function<void(const Result<Outcome>&)> done;
   };
   // Whether the object may be added. `deadline`: of the client; it must not be earlier than that of a replica.
-  bool Takes(NodeId owner, const Bytes& object, TimePoint deadline) const;
+  bool Takes(const Bytes& object, TimePoint deadline) const;
   // The write is sent at the present epoch, whatever changes until the end of the wake-up.
   void Add(NodeId owner, Write write);
 

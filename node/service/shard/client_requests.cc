@@ -7,7 +7,6 @@
 #include "node/core/replication/quorum.h"
 #include "node/env/async/shard_call.h"
 #include "node/protocol/error_text.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/reads.h"
 #include "node/service/records/key_properties.h"
 #include "node/service/replica/replica_calls.h"
@@ -139,13 +138,8 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
   if (Status open = CheckOpenToClients(shard_->context(), {type, bucket, {}}); !open) co_return open;
   for (auto* quorum : {&change.r, &change.w, &change.rw}) AtLeastOne(quorum);
   const ShardContext& here = shard_->context();
-  const Status speak = CheckMembersSupport(*here.view(), kRelease011Version, "properties of a bucket type");
-  // Older releases would acknowledge writes by other rules.
-  if (bucket.empty() && !speak) co_return speak;
-  // Clients send back what they have read. Only a change needs the format that older releases cannot read.
-  if (!speak && change.allow_mult == now->allow_mult) change.allow_mult.reset();
   if (change.reset && !change.allow_mult) {
-    // Objects that older releases cannot read may stay behind: new members must be told as long as the cluster lives.
+    // Siblings may stay behind, and HidesSiblings expects them only while some entry has allow_mult.
     BucketMap others = shard_->router().buckets();
     const bool used = UsesAllowMult(others);
     others.erase({type, bucket});

@@ -112,9 +112,7 @@ Async<> ForwardServer::Coordinate(KeyPtr key, peer::Request request, Origin orig
     return Run(std::move(decoded), std::move(key), origin, bytes, std::move(respond));
   };
   switch (request.kind_case()) {
-    case peer::Request::kForwardGet: return run(DecodeForward(request.forward_get()));
     case peer::Request::kForwardPut: return run(DecodeForward(request.forward_put()));
-    case peer::Request::kForwardFetch: return run(DecodeForward(request.forward_fetch()));
     case peer::Request::kForwardUpdate: return run(DecodeForward(request.forward_update()));
     case peer::Request::kForwardCommands: return run(DecodeForward(request.forward_commands()));
     default: return run(DecodeForward(request.forward_delete()));

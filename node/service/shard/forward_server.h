@@ -15,7 +15,7 @@ class ForwardServer {
   // All outlive it.
   ForwardServer(ShardContext* shard, Values* values);
 
-  // A ForwardGet, ForwardPut, ForwardDelete, ForwardFetch, ForwardUpdate or ForwardCommands.
+  // A ForwardPut, ForwardDelete, ForwardUpdate or ForwardCommands.
   void OnForward(NodeId from, TimePoint deadline, KeyPtr key, peer::Request request, Responder respond);
 
   // Rejects a request before it has any effect, and for good: the sender of a write then asks another node, so that

@@ -13,10 +13,8 @@ const peer::Key* KeyOf(const peer::Request& request) {
   switch (request.kind_case()) {
     case peer::Request::kReplicaGet: return &request.replica_get().key();
     case peer::Request::kReplicaPut: return &request.replica_put().key();
-    case peer::Request::kForwardGet: return &request.forward_get().key();
     case peer::Request::kForwardPut: return &request.forward_put().key();
     case peer::Request::kForwardDelete: return &request.forward_delete().key();
-    case peer::Request::kForwardFetch: return &request.forward_fetch().key();
     case peer::Request::kForwardUpdate: return &request.forward_update().key();
     case peer::Request::kForwardCommands: return &request.forward_commands().key();
     default: return nullptr;

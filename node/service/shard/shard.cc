@@ -137,7 +137,6 @@ void Shard::OnRolledBack() {
 
 Async<Status> Shard::Load(Shard* shard) {
   Status loaded = co_await shard->context_.Load();
-  if (loaded) loaded = co_await shard->values_.Load();
   if (loaded) loaded = co_await shard->groups_.Load();
   if (!loaded) co_return loaded;
   co_await shard->sites_.Load();

@@ -213,7 +213,7 @@ Async<Result<peer::SiteState>> SiteContacts::StateFor(std::string site) {
   state->set_running_for(AgeOf(started_, shard_->Now()));
   state->set_wall_us(shard_->CorrectedWallTime());
   uint32_t version = kProtocolVersions.newest;
-  while (version > kRelease020Version && !CheckMembersSupport(*shard_->view(), version, "")) --version;
+  while (version > kProtocolVersions.oldest && !CheckMembersSupport(*shard_->view(), version, "")) --version;
   state->set_protocol_version(version);
   for (const std::string& name : topology.sites.TypesWith(site)) {
     const Sharing& sharing = topology.sites.types.at(name);

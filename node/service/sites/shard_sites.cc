@@ -1,7 +1,6 @@
 #include "node/service/sites/shard_sites.h"
 
 #include "node/env/synced_write.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/protocol/reap_messages.h"
 
 namespace dynamo {
@@ -142,7 +141,6 @@ Async<Status> ShardSites::CheckProof(std::string site, PartitionId partition, ui
       !shard->sites().IsStaleFor(site) && !shard->sites().TypesWith(site).empty()) {
     shard->env.log.Error("site_stale other={} partition={}", site, partition);
     NoteOfSites note{.site = site, .cluster = shard->sites().others.at(site).cluster, .stale = true};
-    note.stale_for_all = !CheckMembersSupport(*shard->view(), kRelease030Version, "", UnknownRelease::kIgnored);
     TopologyChange change{{}, {}, std::move(note)};
     // The next greeting tries again.
     static_cast<void>(co_await change_topology(std::move(change)));

@@ -86,10 +86,6 @@ Async<Result<uint64_t>> TopologyConsensus::RunChange(TopologyChange change) {
     const bool behind = !changed && change.epoch && *change.epoch > base->version.epoch;
     if (!changed && !behind) co_return Fail(std::move(changed.error()));
     if (changed && !changed->next) co_return changed->epoch;
-    if (changed && !progress.may_be_decided) {
-      Status readable = CheckMembersCanRead(*membership_->view(), *changed->next);
-      if (!readable) co_return Fail(std::move(readable.error()));
-    }
     if (env_.clock->Now() >= progress.deadline) {
       co_return behind ? Fail(std::move(changed.error())) : Fail(ErrorOf(progress));
     }

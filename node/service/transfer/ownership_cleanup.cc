@@ -8,7 +8,6 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/protocol/transfer_messages.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/replica/object_batches.h"
@@ -322,7 +321,7 @@ Async<Result<std::vector<uint32_t>>> OwnershipCleanup::AskWhichLeavesDiffer(Repl
   for (const Unowned& object : unowned) leaves[object.leaf].Add(object.key->storage_key, object.digest);
   std::set<LeafIndex> differ;
   // A single leaf is mostly a part of a large one, whose hash differs.
-  if (leaves.size() > 1 && shard_->Supports(owner, kRelease012Version)) {
+  if (leaves.size() > 1) {
     peer::UnownedProof proof;
     ToProto(*shard_, range, proof.mutable_range());
     std::vector<LeafIndex> asked;

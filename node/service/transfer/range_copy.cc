@@ -29,11 +29,10 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
     const TimePoint deadline =
         shard_->DeadlineAfter(shard_->config->transfer_timeout, shard_->config->stored_bytes_max());
     auto response = co_await shard_->peers.Call<peer::TransferChunk>(donor_, get, deadline);
-    // An owner of an earlier release cannot continue after corrupt data; the comparison can.
+    // The comparison can continue after corrupt data.
     if (!response && response.error().code == Errc::kCorrupt) co_return Copied::kPartly;
     if (!response) co_return Fail(response.error());
     unreadable_.insert(response->unreadable().begin(), response->unreadable().end());
-    if (!response->covering()) copied_ = Copied::kPartly;
     const ReapGeneration reap_generation = response->reap_generation();
     auto chunk = ChunkOf(std::move(*response), *key_range);
     if (!chunk) co_return Fail(chunk.error());

@@ -7,7 +7,6 @@
 
 #include "node/core/topology/disaster_recovery.h"
 #include "node/protocol/names_messages.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/base/range_scan.h"
 
 namespace dynamo {
@@ -134,14 +133,9 @@ std::set<NodeId> Transfer::OtherReceiversOf(PartitionId partition) {
 
 // One node proposes for all partitions, so that few changes are decided. If two nodes do, because they see different
 // nodes up, that is harmless.
-bool Transfer::Leads(PartitionId partition) {
+bool Transfer::Leads() const {
   for (const NodeId proposer : proposers_) {
-    if (!shard_->TakesWrites(proposer)) continue;
-    if (shard_->Supports(proposer, kRelease012Version)) return proposer == shard_->self;
-  }
-  // Nodes of earlier releases leave it to the first future owner of each partition.
-  for (const NodeId owner : ChangeOf({partition, shard_->topology().LargestN()}).pending) {
-    if (shard_->TakesWrites(owner)) return owner == shard_->self;
+    if (shard_->TakesWrites(proposer)) return proposer == shard_->self;
   }
   return false;
 }
@@ -150,13 +144,12 @@ void Transfer::ProposeReady(bool ask) {
   std::vector<PartitionId> covered;
   std::set<std::pair<NodeId, PartitionId>> asked;
   for (auto& [partition, receiving] : receiving_) {
-    if (!Leads(partition) || !IsReady(partition)) continue;
+    if (!Leads() || !IsReady(partition)) continue;
     bool all = true;
     for (const NodeId receiver : OtherReceiversOf(partition)) {
       if (receiving.ready_peers.contains(receiver)) continue;
       all = false;
-      const bool tells_of_all = shard_->Supports(receiver, kRelease012Version);
-      const uint32_t shard = tells_of_all ? shard_->ShardAt(receiver, partition) : partition;
+      const uint32_t shard = shard_->ShardAt(receiver, partition);
       // Also nodes that are marked down: the call is cheap, and one that answers is up.
       if (ask && asked.emplace(receiver, shard).second) AskWhetherReady(partition, receiver);
     }

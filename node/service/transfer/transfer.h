@@ -71,14 +71,14 @@ class Transfer {
   bool IsSettled(ReplicaRange range);
   bool Covers(ReplicaRange range);
   std::set<NodeId> OtherReceiversOf(PartitionId partition);
-  bool Leads(PartitionId partition);
+  bool Leads() const;
   // Finds the partitions that still have to be received.
   Async<Result<Duration>> Advance();
   void LookAtAll();
   void StartSome();
   // `ask`: also asks the other receivers of what is ready here.
   void ProposeReady(bool ask);
-  // The answer tells of all partitions of the shard that gives it, unless it comes from an earlier release.
+  // The answer tells of all partitions of the shard that gives it.
   void AskWhetherReady(PartitionId partition, NodeId receiver);
 
   static Async<> ReceivePartition(Transfer* self, PartitionId partition, Round round);

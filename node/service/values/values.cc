@@ -9,7 +9,7 @@ Result<RestoreDecision> Values::DecideRestore(const KeyPtr& key, const Bytes& th
   const std::optional<CrdtType>& type = properties.datatype;
   if (type && IsCrdt(backed_up)) return DecideCrdtRestore(shard_, key, there, backed_up, *type, terms);
   if (!type && !IsCrdt(backed_up))
-    return DecideObjectRestore(shard_, key, there, backed_up, properties.conflicts(), terms, redis_format_);
+    return DecideObjectRestore(shard_, key, there, backed_up, properties.conflicts(), terms);
   return Fail(Errc::kInvalidArgument, type ? "the backup has an object, but the bucket type holds counters or sets"
                                            : "the backup has a counter or set, but the bucket type holds objects");
 }

@@ -12,19 +12,14 @@ class Values {
   // All outlive it.
   Values(LocalShard* shard, Router* router, consistent::Groups* groups, Reaper* reaper)
       : shard_(shard),
-        redis_format_(shard),
-        objects_(shard, router, groups, &redis_format_),
+        objects_(shard, router, groups),
         crdts_(shard, router),
-        redis_(shard, router, groups, &redis_format_),
+        redis_(shard, router, groups),
         tables_(shard, groups),
         expirer_(shard, &redis_, &tables_, reaper) {}
 
   // These need a topology. Run ends with the shard's scope.
-  Async<Status> Load() { return redis_format_.Load(); }
-  void OnView() {
-    redis_format_.OnView();
-    tables_.OnView();
-  }
+  void OnView() { tables_.OnView(); }
   void Start() { expirer_.Start(); }
 
   auto Serve(KeyPtr key, GetRequest get, Origin origin) { return objects_.Get(std::move(key), std::move(get), origin); }
@@ -54,7 +49,6 @@ class Values {
 
  private:
   LocalShard* shard_;
-  RedisFormat redis_format_;
   ObjectRequests objects_;
   CrdtRequests crdts_;
   CommandRequests redis_;

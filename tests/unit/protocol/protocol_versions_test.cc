@@ -45,6 +45,13 @@ TEST(ProtocolVersions, RejectsMalformedHello) {
   EXPECT_FALSE(ParseHello(EncodeHello({3, 2})).has_value());
 }
 
+TEST(ProtocolVersions, AcceptsRelease030AndTellsOlderOnesTheStep) {
+  const ProtocolVersions release_030{1, 13}, release_020{1, 9};
+  EXPECT_EQ(CommonVersion(kProtocolVersions, release_030), 13);
+  EXPECT_TRUE(CommonVersion(kProtocolVersions, release_020).error().message.ends_with(kUpgradeStep));
+  EXPECT_FALSE(CommonVersion(kProtocolVersions, {254, 255}).error().message.ends_with(kUpgradeStep));
+}
+
 TEST(ProtocolVersions, NeighbouringReleasesAreCompatible) {
   EXPECT_LE(kProtocolVersions.oldest, kProtocolVersions.newest);
   EXPECT_TRUE(CommonVersion(kProtocolVersions, {kProtocolVersions.newest, 255}).has_value());

@@ -121,7 +121,6 @@ TEST(ReapMessages, RejectsAnswerWithInvalidIndices) {
   EXPECT_EQ(AnswerOf(state, 8, 0).error().code, Errc::kCorrupt);
 }
 
-// As earlier releases do, which support only whole objects.
 TEST(ReapMessages, UncheckedVectorEntriesCountAsDiffering) {
   ReapAnswer answer;
   answer.differing = {1, 3};

@@ -28,7 +28,6 @@ async function cancel(node, nodeID, operationID, changed) {
   if (!answer) return;
   try {
     refused = null;
-    // Nodes of earlier releases ignore the id, and cancel whichever job runs.
     const { state } = await get(`nodes/${nodeID}/operations/${encode(operationID)}`);
     if (state === 'running') await start({ type: 'cancel-backup', operationID }, nodeID);
     else refused = 'The job has already ended, so nothing was cancelled.';

@@ -26,13 +26,6 @@ Async<Result<table::TablePtr>> LoadProtected(Request* request, bool manages) {
   co_return table;
 }
 
-// A cluster with members of an older release has no log.
-Async<Result<LogStatus>> ReadLogOfTables(const Request* request) {
-  Result<LogStatus> log = co_await request->env->recovery->ReadLog();
-  if (!log && log.error().code == Errc::kUnsupported) co_return LogStatus();
-  co_return log;
-}
-
 std::string ContinuousBackupsJson(const table::Definition& definition, const LogStatus& log) {
   json::object recovery{{"PointInTimeRecoveryStatus", "DISABLED"}};
   if (const auto window = RecoveryWindowOf(definition.schema.id, SettingsOf(definition), log)) {
@@ -199,7 +192,7 @@ Async<Status> AwaitLog(Request* request, LogStatus log, WallMicros time_us) {
     if (clock.Now() >= until)
       co_return Fail(Errc::kUnavailable, "The log of tables has not yet reached the time; see dynamoctl backup log");
     co_await SleepUntil(*request->env->scope, clock, clock.Now() + kReadLogEvery);
-    Result<LogStatus> next = co_await ReadLogOfTables(request);
+    Result<LogStatus> next = co_await request->env->recovery->ReadLog();
     if (next) log = *std::move(next);
   }
   co_return Status{};
@@ -222,7 +215,7 @@ Async<Answer> StartTableRestore(Request* request, TableRestore restore) {
 Async<Answer> DescribeContinuousBackups(Request* request) {
   const Result<table::TablePtr> table = co_await LoadProtected(request, /*manages=*/false);
   if (!table) co_return Fail(table.error());
-  const Result<LogStatus> log = co_await ReadLogOfTables(request);
+  const Result<LogStatus> log = co_await request->env->recovery->ReadLog();
   if (!log) co_return Fail(log.error());
   co_return ContinuousBackupsJson((*table)->definition, *log);
 }
@@ -230,7 +223,7 @@ Async<Answer> DescribeContinuousBackups(Request* request) {
 Async<Answer> UpdateContinuousBackups(Request* request) {
   const Result<table::TablePtr> table = co_await LoadProtected(request, /*manages=*/true);
   if (!table) co_return Fail(table.error());
-  const Result<LogStatus> log = co_await ReadLogOfTables(request);
+  const Result<LogStatus> log = co_await request->env->recovery->ReadLog();
   if (!log) co_return Fail(log.error());
   const table::Definition& before = (*table)->definition;
   const Parameter given = (*request)["PointInTimeRecoverySpecification"];
@@ -258,7 +251,7 @@ Async<Answer> RestoreTableToPointInTime(Request* request) {
     co_return TableNotFound(*name, "; to restore a deleted table, use dynamoctl backup restore --at");
   if (!table) co_return Fail(table.error());
   const table::Definition& source = (*table)->definition;
-  const Result<LogStatus> log = co_await ReadLogOfTables(request);
+  const Result<LogStatus> log = co_await request->env->recovery->ReadLog();
   if (!log) co_return Fail(log.error());
   const Result<WallMicros> time_us = RestoreTimeOf(*request, source, *log);
   if (!time_us) co_return Fail(time_us.error());
@@ -290,7 +283,7 @@ Async<Answer> CreateBackup(Request* request) {
   if (!table) co_return Fail(table.error());
   if ((*table)->definition.state != table::State::kActive)
     co_return Refuse("TableInUseException", "Table is being created or deleted: " + request->table_name());
-  const Result<LogStatus> log = co_await ReadLogOfTables(request);
+  const Result<LogStatus> log = co_await request->env->recovery->ReadLog();
   if (Status current = log.and_then(CheckLog); !current) co_return Fail(std::move(current.error()));
   const Result<Pin> pin = co_await request->env->recovery->CreatePin(std::string((*request)["BackupName"].text()),
                                                                      *table, request->tables->SizeOf(*table, 0));

@@ -20,15 +20,12 @@ struct Snapshot {
   Bytes version, mark;
 };
 
-enum class Source : uint8_t { kStays, kGoes };
-
-Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key, Source source = Source::kStays) {
+Async<Result<Snapshot>> SnapshotOf(RedisClient* client, RedisKeyspace::Key key) {
   // The dump comes last, since it may take all the work of a step.
   std::vector<redis::Command> reads{{"pexpiretime", ""},
                                     {std::string(redis::kVersionCommand), ""},
                                     {std::string(redis::kMarkCommand), ""},
                                     {"dump", ""}};
-  if (source == Source::kGoes) reads.push_back({"del", ""});
   auto read = co_await client->holds.Run(std::move(key), std::move(reads));
   if (!read) co_return Fail(read.error());
   std::vector<Reply>& replies = read->replies;
@@ -83,16 +80,6 @@ Async<Reply> WriteCopy(RedisClient* client, RedisKeyspace::Key to, Snapshot* sou
   co_return Reply::Flag(!done.is_error());
 }
 
-// The first release with Redis commands has neither holds nor marks. The source is deleted whatever it has by now, and
-// that is written to the target.
-Async<Reply> MoveFromFirstRelease(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to) {
-  Result<Snapshot> taken = co_await SnapshotOf(client, std::move(from), Source::kGoes);
-  Reply done = taken ? Reply::Ok() : RedisErrorOf(taken.error());
-  if (taken && taken->dump) done = co_await WriteCopy(client, std::move(to), &*taken, /*replace=*/true);
-  if (!done.is_error()) co_return Reply::Flag(true);
-  co_return AfterPartialEffect(done, "the value was copied, but the source's last changes may be lost");
-}
-
 // Of two different keys; the client holds the source. Replies as WriteCopy.
 Async<Reply> MoveKey(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace::Key to, bool replace) {
   BodyReservation room(client->env->limits.response_memory);
@@ -106,7 +93,6 @@ Async<Reply> MoveKey(RedisClient* client, RedisKeyspace::Key from, RedisKeyspace
   // If the source has changed in spite of the hold, what was written since stays, as if it had followed the command.
   if (done == Reply::Null())
     done = co_await WriteStep(client, from, {{std::string(redis::kRemoveMarkedCommand), "", source->mark}});
-  if (done.text().starts_with("ERR unknown command")) co_return co_await MoveFromFirstRelease(client, from, to);
   co_return done.is_error() ? AfterPartialEffect(done, "the value was copied, but both keys are there") : copied;
 }
 

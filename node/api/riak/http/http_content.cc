@@ -156,8 +156,7 @@ void AppendMetadata(const Content& content, HeaderList* out) {
 }
 
 // Proxies drop headers with '_' or '*' in their names, and all indexes have the former. So these headers may come in
-// one, as NAME=VALUE&NAME=VALUE, percent-encoded. They replace headers of the same names, which a client may send as
-// well for nodes of earlier releases.
+// one, as NAME=VALUE&NAME=VALUE, percent-encoded. They replace headers of the same names.
 Status UnpackMetadata(HttpRequest* request) {
   HeaderList unpacked;
   for (std::string_view rest = (*request)["Client-Metadata"]; !rest.empty();) {

@@ -340,11 +340,6 @@ Result<std::vector<redis::Command>> RedisCommandsFromHttp(HttpRequest request, b
   return commands;
 }
 
-HttpResponse ResponseToRedisError(const Error& error) {
-  // The conflict is with the release of a member, not with the key.
-  return ErrorResponse(error.code == Errc::kConflict ? Error{Errc::kUnsupported, error.message} : error);
-}
-
 HttpResponse RedisKeyModified() {
   return TextResponse(HttpStatus::precondition_failed, "modified: the key was written since it was read");
 }
@@ -411,13 +406,13 @@ Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpReque
   run.options = *options;
   if (seen) {
     const auto guard = co_await GuardOfRedisKey(env, run.key, *seen);
-    if (!guard) co_return ResponseToRedisError(guard.error());
+    if (!guard) co_return ErrorResponse(guard.error());
     const std::optional<redis::Command>& unchanged = *guard;
     if (!unchanged) co_return RedisKeyModified();
     run.commands.insert(run.commands.begin(), *unchanged);
   }
   auto reply = co_await env->redis->Execute(std::move(run));
-  if (!reply) co_return ResponseToRedisError(reply.error());
+  if (!reply) co_return ErrorResponse(reply.error());
   if (seen) {
     if (reply->replies.front() != redis::Reply::Ok()) co_return RedisKeyModified();
     reply->replies.erase(reply->replies.begin());

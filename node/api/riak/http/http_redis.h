@@ -26,7 +26,6 @@ Async<HttpResponse> AnswerRedisKey(const ApiEnv* env, HttpRoute route);
 //   DELETE  removes the key, if there is one.
 // With the context of a read in X-Riak-If-Not-Modified, the step that writes checks that the key was not written since;
 // 412: it was, or it has expired.
-// 501: a member runs a release without commands of Redis.
 Async<HttpResponse> ChangeRedisKey(const ApiEnv* env, HttpRoute route, HttpRequest request);
 
 // Answers GET of a route of kind kRedisKeys with a page of percent-encoded names, in the order of the ring:

@@ -59,9 +59,7 @@ void AddMetrics(const Metrics& metrics, json::object* stats) {
   int64_t pb_connections = 0;
   for (const Metrics::Sample& sample : metrics.Collect()) {
     std::string name = sample.name;
-    for (const auto& [label, value] : sample.labels) {
-      if (label != "door") name += "_" + value;  // The same as "api".
-    }
+    for (const auto& [label, value] : sample.labels) name += "_" + value;
     if (sample.counter != nullptr) (*stats)[name] = sample.counter->value();
     if (sample.gauge != nullptr) (*stats)[name] = sample.gauge->value();
     if (name == "dynamo_forwards_total") (*stats)["coord_redirs_total"] = sample.counter->value();

@@ -91,7 +91,6 @@ Result<CrdtType> DecodeType(uint32_t type) {
 void EncodeValue(const std::optional<CrdtValue>& value, peer::ForwardDataReply* out) {
   if (!value) return;
   out->set_found(true);
-  out->set_datatype(static_cast<uint32_t>(value->type));
   out->set_counter(value->counter);
   for (const Bytes& element : value->elements) out->add_elements(element);
 }
@@ -134,10 +133,6 @@ SharedBytes EncodeForward(const DeleteRequest& request, Forwarding forwarding) {
   return BodyOfForward(std::move(forward), forwarding);
 }
 
-Result<GetRequest> DecodeForward(const peer::ForwardGet& message) {
-  return GetRequest{FromProto(message.key()), DecodeOptions(message.options())};
-}
-
 Result<PutRequest> DecodeForward(const peer::ForwardPut& message) {
   Result<Content> content = DecodeContent(message.content());
   if (!content) return Fail(std::move(content.error()));
@@ -157,16 +152,6 @@ Result<PutRequest> DecodeForward(const peer::ForwardPut& message) {
 Result<DeleteRequest> DecodeForward(const peer::ForwardDelete& message) {
   return DeleteRequest{FromProto(message.key()), message.context(), DecodeOptions(message.read_options()),
                        DecodeOptions(message.options())};
-}
-
-SharedBytes EncodeForwardReply(const Result<GetReply>& reply) {
-  if (!reply) return EncodeFailure(reply.error());
-  peer::Response response;
-  peer::ForwardReply* forward = response.mutable_forward_reply();
-  if (!reply->object.never_written()) forward->set_object(EncodeObject(reply->object));
-  forward->set_context(reply->context);
-  EncodeParticipants(reply->participants, forward);
-  return EncodeResponse(response);
 }
 
 SharedBytes EncodeForwardReply(const Result<PutReply>& reply) {
@@ -218,10 +203,6 @@ SharedBytes EncodeForward(const UpdateRequest& request, Forwarding forwarding) {
   return BodyOfForward(std::move(forward), forwarding);
 }
 
-Result<FetchRequest> DecodeForward(const peer::ForwardFetch& message) {
-  return FetchRequest{FromProto(message.key()), DecodeOptions(message.options())};
-}
-
 Result<UpdateRequest> DecodeForward(const peer::ForwardUpdate& message) {
   const Result<CrdtType> type = DecodeType(message.datatype());
   if (!type) return Fail(type.error());
@@ -236,17 +217,6 @@ Result<UpdateRequest> DecodeForward(const peer::ForwardUpdate& message) {
   request.options = DecodeOptions(message.options());
   request.return_value = message.return_value();
   return request;
-}
-
-SharedBytes EncodeForwardReply(const Result<FetchReply>& reply) {
-  if (!reply) return EncodeFailure(reply.error());
-  peer::Response response;
-  peer::ForwardDataReply* forward = response.mutable_forward_data_reply();
-  EncodeValue(reply->value, forward);
-  forward->set_datatype(static_cast<uint32_t>(reply->type));
-  forward->set_context(reply->context);
-  EncodeParticipants(reply->participants, forward);
-  return EncodeResponse(response);
 }
 
 SharedBytes EncodeForwardReply(const Result<UpdateReply>& reply) {
@@ -319,8 +289,7 @@ Result<CommandsReply> DecodeForwardReply(const CommandsRequest& request, peer::R
   reply.at_limit = message->at_limit();
   reply.value_bytes = message->value_bytes();
   for (const Bytes& written : message->replies()) {
-    // Earlier releases leave the replies after a failed WATCH empty.
-    std::optional<redis::Reply> one = written.empty() ? redis::Reply::Null() : redis::ReadResp(written);
+    std::optional<redis::Reply> one = redis::ReadResp(written);
     if (!one) return Fail(Errc::kCorrupt, "the reply to a forwarded command is malformed");
     reply.replies.push_back(*std::move(one));
   }

@@ -1,5 +1,4 @@
-// Writes that are forwarded to another coordinator, and its responses. Reads are only received: releases before this
-// one forward them.
+// Writes that are forwarded to another coordinator, and its responses.
 #pragma once
 
 #include "node/env/handler/crdt_handler.h"
@@ -14,17 +13,13 @@ SharedBytes EncodeForward(const UpdateRequest& request, Forwarding forwarding);
 SharedBytes EncodeForward(const CommandsRequest& request, Forwarding forwarding);
 
 // kInvalidArgument, kCorrupt: malformed.
-Result<GetRequest> DecodeForward(const peer::ForwardGet& message);
 Result<PutRequest> DecodeForward(const peer::ForwardPut& message);
 Result<DeleteRequest> DecodeForward(const peer::ForwardDelete& message);
-Result<FetchRequest> DecodeForward(const peer::ForwardFetch& message);
 Result<UpdateRequest> DecodeForward(const peer::ForwardUpdate& message);
 Result<CommandsRequest> DecodeForward(const peer::ForwardCommands& message);
 
-SharedBytes EncodeForwardReply(const Result<GetReply>& reply);
 SharedBytes EncodeForwardReply(const Result<PutReply>& reply);
 SharedBytes EncodeForwardReply(const Status& reply);
-SharedBytes EncodeForwardReply(const Result<FetchReply>& reply);
 SharedBytes EncodeForwardReply(const Result<UpdateReply>& reply);
 SharedBytes EncodeForwardReply(const Result<CommandsReply>& reply);
 

@@ -115,13 +115,11 @@ NewVersion VersionOf(const LocalShard& shard, const PlacedKey& key, ActorId acto
 }
 
 // Redis commands and listings look for a Redis key at its owners.
-ObjectMutation::ObjectMutation(LocalShard* shard, const KeyPtr& key, const RedisFormat* redis_format,
-                               ConflictRule conflicts, CausalContext seen)
+ObjectMutation::ObjectMutation(LocalShard* shard, const KeyPtr& key, ConflictRule conflicts, CausalContext seen)
     : Mutation(shard, key,
                {.by_clock = conflicts.by_clock() || redis::IsRedisKey(key->key),
                 .needs_owner = redis::IsRedisKey(key->key)}),
       context(std::move(seen)),
-      redis_format_(redis_format),
       conflicts_(conflicts) {}
 
 Async<Status> ObjectMutation::Read(TimePoint /*deadline*/) {
@@ -172,17 +170,15 @@ Status ObjectMutation::StampPutOfRedisKey(ActorId actor, const Object& before) {
   const Result<uint64_t> now = shard_->hybrid_clock.Next(shard_->CorrectedWallTime(), /*at_least=*/0);
   if (!now) return Fail(now.error());
   redis::RestoreNameOfMetadata(&content);
-  const redis::MetadataFormat format = redis_format_->Current();
   if (std::ranges::none_of(content.user_metadata, redis::IsMetadataEntry)) {
     // It replaces all, as SET does: a stamp from the wall clock would lose against stamps that are ahead of that clock.
-    if (format != redis::MetadataFormat::kFirst && redis::HasSums(before))
-      redis::StampCopy(before, {*now, actor}, format, &content);
+    if (redis::HasSums(before)) redis::StampCopy(before, {*now, actor}, &content);
   } else {
     const auto in_flight = static_cast<WallMicros>(shard_->config->request_timeout.count());
     const std::optional<WallMicros> time =
         redis::IsStringWrittenBack(content) ? *now : redis::TimeOfCopy(before, context.vclock, *now, in_flight);
     if (!time) return {};
-    redis::StampCopy(before, {*time, actor}, format, &content);
+    redis::StampCopy(before, {*time, actor}, &content);
   }
   context.vclock.Join(before.vclock);
   return {};
@@ -190,15 +186,15 @@ Status ObjectMutation::StampPutOfRedisKey(ActorId actor, const Object& before) {
 
 Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key, const Bytes& there,
                                             const Bytes& backed_up, const ConflictRule& conflicts,
-                                            const RestoreTerms& terms, const RedisFormat& redis_format) {
+                                            const RestoreTerms& terms) {
   Result<Object> wanted = DecodeObject(backed_up);
   if (!wanted) return Fail(wanted.error());
   Result<Object> existing = there.empty() ? Object() : DecodeObject(there);
   if (!existing) return Fail(Errc::kUnavailable, existing.error().message);
-  RestoredObject restored = redis::IsRedisKey(key->key) && conflicts == ConflictRule()
-                                ? redis::RestoreKey(*std::move(existing), *std::move(wanted), terms,
-                                                    redis_format.Current(), shard->CorrectedWallTime())
-                                : RestoreObject(*existing, *wanted, conflicts, terms);
+  RestoredObject restored =
+      redis::IsRedisKey(key->key) && conflicts == ConflictRule()
+          ? redis::RestoreKey(*std::move(existing), *std::move(wanted), terms, shard->CorrectedWallTime())
+          : RestoreObject(*existing, *wanted, conflicts, terms);
   Bytes first_write = there.empty() ? EncodeObject(restored.object) : Bytes();
   return RestoreDecision{restored.outcome,
                          std::make_shared<RestoredObjectMutation>(shard, key, terms.actor, std::move(restored.object)),

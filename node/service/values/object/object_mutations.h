@@ -3,7 +3,6 @@
 
 #include "node/core/version/allow_mult.h"
 #include "node/service/quorum/mutation.h"
-#include "node/service/records/redis_format.h"
 
 namespace dynamo {
 
@@ -32,8 +31,7 @@ NewVersion VersionOf(const LocalShard& shard, const PlacedKey& key, ActorId acto
 // A client's value, or the removal of what the client has read.
 class ObjectMutation final : public Mutation {
  public:
-  ObjectMutation(LocalShard* shard, const KeyPtr& key, const RedisFormat* redis_format, ConflictRule conflicts,
-                 CausalContext seen);
+  ObjectMutation(LocalShard* shard, const KeyPtr& key, ConflictRule conflicts, CausalContext seen);
 
   Async<Status> Read(TimePoint deadline) override;
   // Takes `content`. kTooManySiblings, kTooLarge. kUnavailable: the write needs this node's clock, which is wrong.
@@ -47,7 +45,6 @@ class ObjectMutation final : public Mutation {
  private:
   Status StampPutOfRedisKey(ActorId actor, const Object& before);
 
-  const RedisFormat* redis_format_;
   ConflictRule conflicts_;
   ObjectBefore before_;
 };
@@ -55,6 +52,6 @@ class ObjectMutation final : public Mutation {
 // `there`: what the owners have, joined. See core/version/restored_object.h.
 Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key, const Bytes& there,
                                             const Bytes& backed_up, const ConflictRule& conflicts,
-                                            const RestoreTerms& terms, const RedisFormat& redis_format);
+                                            const RestoreTerms& terms);
 
 }  // namespace dynamo

@@ -26,16 +26,16 @@ Status CheckHoldsObjects(const ObjectKey& key, const BucketProperties& propertie
 }  // namespace
 
 Async<Result<GetReply>> ObjectRequests::Get(KeyPtr key, GetRequest request, Origin origin) {
-  return router_->RunCounted(Operation::kGet, key, origin, Read(key, request.options, origin));
+  return router_->RunCounted(Operation::kGet, key, origin, Read(key, request.options, origin.deadline));
 }
 
-Async<Result<GetReply>> ObjectRequests::Read(KeyPtr key, ReadOptions options, Origin origin) {
+Async<Result<GetReply>> ObjectRequests::Read(KeyPtr key, ReadOptions options, TimePoint deadline) {
   const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
-  Result<GetReply> reply = co_await (properties->policy == ConflictPolicy::kConsistent
-                                         ? consistent_.Get(key, options, origin.deadline)
-                                         : ReadObject(key, *properties, options, origin.deadline));
-  if (reply && !origin.forwarded) reply->object = ForClient(*key, *properties, std::move(reply->object));
+  Result<GetReply> reply =
+      co_await (properties->policy == ConflictPolicy::kConsistent ? consistent_.Get(key, options, deadline)
+                                                                  : ReadObject(key, *properties, options, deadline));
+  if (reply) reply->object = ForClient(*key, *properties, std::move(reply->object));
   co_return reply;
 }
 
@@ -58,9 +58,8 @@ Async<Result<GetReply>> ObjectRequests::ReadObject(KeyPtr key, BucketProperties 
 }
 
 Object ObjectRequests::ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const {
-  return redis::IsRedisKey(key.key)
-             ? redis::WithMergedSiblings(std::move(object), shard_->CorrectedWallTime(), redis_format_->Current())
-             : AsRead(std::move(object), properties.allow_mult);
+  return redis::IsRedisKey(key.key) ? redis::WithMergedSiblings(std::move(object), shard_->CorrectedWallTime())
+                                    : AsRead(std::move(object), properties.allow_mult);
 }
 
 template <class Reply, class Request>
@@ -90,8 +89,7 @@ Result<WriteTask> ObjectRequests::PrepareObject(const KeyPtr& key, const BucketP
   if (!task) return task;
   Result<CausalContext> seen = shard_->SignerOf(key->key).Verify(context, key->storage_key);
   if (!seen) return Fail(std::move(seen.error()));
-  task->mutation =
-      std::make_shared<ObjectMutation>(shard_, key, redis_format_, properties.conflicts(), std::move(*seen));
+  task->mutation = std::make_shared<ObjectMutation>(shard_, key, properties.conflicts(), std::move(*seen));
   return task;
 }
 
@@ -157,8 +155,7 @@ Async<std::optional<Status>> ObjectRequests::RunHere(WriteTask task, BucketPrope
     if (!found) co_return Fail(found.error());
     if (found->object.never_written() || found->object.deleted()) co_return Status{};
     removal.context = ContextOf(found->object);
-    if (redis::IsRedisKey(task.key->key) && redis_format_->Current() != redis::MetadataFormat::kFirst)
-      removal.content = redis::TombstoneOf(found->object);
+    if (redis::IsRedisKey(task.key->key)) removal.content = redis::TombstoneOf(found->object);
   }
   removal.tombstone = true;
   const PutOperation::Outcome done = co_await PutOperation::Execute(shard_, std::move(task));

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "node/service/quorum/router.h"
-#include "node/service/records/redis_format.h"
 #include "node/service/values/object/consistent_objects.h"
 
 namespace dynamo {
@@ -10,12 +9,8 @@ namespace dynamo {
 class ObjectRequests {
  public:
   // All outlive it.
-  ObjectRequests(LocalShard* shard, Router* router, consistent::Groups* groups, const RedisFormat* redis_format)
-      : shard_(shard),
-        router_(router),
-        redis_format_(redis_format),
-
-        consistent_(shard, groups) {}
+  ObjectRequests(LocalShard* shard, Router* router, consistent::Groups* groups)
+      : shard_(shard), router_(router), consistent_(shard, groups) {}
 
   // As RequestHandler.
   Async<Result<GetReply>> Get(KeyPtr key, GetRequest request, Origin origin);
@@ -35,7 +30,7 @@ class ObjectRequests {
   // Coroutines, because the key's bucket type may be known only once the request is admitted.
   template <class Reply, class Request>
   Async<Reply> Change(KeyPtr key, Request request, Origin origin);
-  Async<Result<GetReply>> Read(KeyPtr key, ReadOptions options, Origin origin);
+  Async<Result<GetReply>> Read(KeyPtr key, ReadOptions options, TimePoint deadline);
   Async<Result<GetReply>> ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options, TimePoint deadline);
   // The siblings that a client is shown.
   Object ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const;
@@ -45,8 +40,6 @@ class ObjectRequests {
 
   LocalShard* shard_;
   Router* router_;
-  const RedisFormat* redis_format_;
-
   ConsistentObjects consistent_;
 };
 

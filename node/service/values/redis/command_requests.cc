@@ -9,7 +9,6 @@
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_state.h"
 #include "node/core/replication/error_details.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/quorum/first_owner.h"
 #include "node/service/quorum/put_operation.h"
 #include "node/service/records/expiry_notes.h"
@@ -19,7 +18,7 @@
 namespace dynamo {
 namespace {
 
-Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const BucketProperties& properties) {
+Status CheckRunsCommands(const ObjectKey& key, const BucketProperties& properties) {
   if (key.type == redis::kConsistentBucketType)
     return Fail(Errc::kInvalidArgument, fmt::format("the bucket type '{}' must have the policy consistent", key.type));
   if (properties.datatype || !properties.conflicts().follows_policy() ||
@@ -29,8 +28,7 @@ Status CheckRunsCommands(const ShardContext& shard, const ObjectKey& key, const 
         fmt::format("the bucket type '{}' must have the policy siblings and allow_mult, and so must its bucket {}{}",
                     key.type, PercentEncode(key.bucket), properties.datatype ? "; it must not have a datatype" : ""));
   }
-  // Older releases keep these objects as they are.
-  return CheckMembersSupport(*shard.view(), kRelease012Version, "Redis commands", UnknownRelease::kIgnored);
+  return {};
 }
 
 // Before anything is read or copied for them.
@@ -78,11 +76,10 @@ bool MayHaveLargeCopy(LocalShard* shard, const PlacedKey& key) {
 
 }  // namespace
 
-CommandRequests::CommandRequests(LocalShard* shard, Router* router, consistent::Groups* groups,
-                                 const RedisFormat* format)
+CommandRequests::CommandRequests(LocalShard* shard, Router* router, consistent::Groups* groups)
     : shard_(shard),
       router_(router),
-      keys_(shard, format),
+      keys_(shard),
       consistent_(&keys_, groups),
       merges_(shard->env.scope, shard->config->key_waiters_max) {}
 
@@ -122,7 +119,7 @@ Async<Result<CommandsReply>> CommandRequests::Relay(KeyPtr key, CommandsRequest 
   if (origin.forwarded) {
     if (!intermediaries.empty()) co_return Fail(Errc::kUnavailable, "this node does not reach the first owner either");
     origin = Origin{origin.deadline};
-  } else if (intermediaries.empty() && MayPassOn() && IsCutOffFromOwners(*shard_, *key)) {
+  } else if (intermediaries.empty() && IsCutOffFromOwners(*shard_, *key)) {
     if (!(co_await OwnState(shard_, key)).is_large_key()) {
       auto reply = co_await router_->Write<Result<CommandsReply>>(this, key, request, origin);
       if (reply || !MayTryAnother(reply.error())) co_return reply;
@@ -154,7 +151,7 @@ Async<Result<CommandsReply>> CommandRequests::ReadOrRelay(KeyPtr key, CommandsRe
 
 std::vector<NodeId> CommandRequests::IntermediariesOf(const PlacedKey& key) const {
   const ClusterView& view = *shard_->view();
-  if (view.reached_by_others.empty() || shard_->TypeOf(key.key) == nullptr || !MayPassOn()) return {};
+  if (view.reached_by_others.empty() || shard_->TypeOf(key.key) == nullptr) return {};
   const NodeId runner = FirstOwnerInCluster(*shard_, shard_->PreferenceListOf(key));
   if (!view.reached_by_others.contains(runner)) return {};
   std::vector<NodeId> nodes;
@@ -168,7 +165,7 @@ Async<Result<CommandsReply>> CommandRequests::ReadForCommands(KeyPtr key, Comman
   const TimePoint deadline = origin.deadline;
   Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
-  if (Status may = CheckRunsCommands(*shard_, key->key, *properties); !may) co_return Fail(std::move(may.error()));
+  if (Status may = CheckRunsCommands(key->key, *properties); !may) co_return Fail(std::move(may.error()));
   const size_t owners = shard_->PreferenceListOf(*key).owners.size();
   if (std::ranges::any_of(request.commands, redis::PrecedesWrite)) {
     const uint32_t w = Resolve({}, properties->w, static_cast<uint32_t>(owners));
@@ -209,7 +206,7 @@ Async<Result<CommandsReply>> CommandRequests::ReadForCommands(KeyPtr key, Comman
     }
     if (reply) co_return *std::move(reply);
     const size_t memory = redis::MemoryToReadAtMost(key_bytes);
-    if (memory > shard_->config->step_memory_bytes_max && MayPassOn()) {
+    if (memory > shard_->config->step_memory_bytes_max) {
       co_return Fail(Errc::kTimeout, "no owner of this large key has answered");
     }
     room = co_await shard_->memory.values.Await(memory, deadline);
@@ -319,7 +316,7 @@ Async<Result<std::optional<FieldReader::SomeFields>>> CommandRequests::ReadSomeF
 }
 
 Async<Status> CommandRequests::MergeLargeSiblings(KeyPtr key, TimePoint deadline) {
-  if (!(co_await OwnState(shard_, key)).large_siblings || !MayPassOn() || shard_->store.read_only()) co_return Status{};
+  if (!(co_await OwnState(shard_, key)).large_siblings || shard_->store.read_only()) co_return Status{};
   const Result<KeyLocks::Guard> turn = co_await merges_.Acquire(key->position);
   if (!turn) co_return Fail(turn.error());
   if (shard_->Now() < deadline && (co_await OwnState(shard_, key)).large_siblings) {
@@ -347,7 +344,7 @@ Async<Result<ReadState>> CommandRequests::ReadInRoom(KeyPtr key, BucketPropertie
 Async<std::optional<Result<CommandsReply>>> CommandRequests::PassRead(NodeId owner, CommandsRequest request,
                                                                       size_t key_bytes, TimePoint deadline,
                                                                       peer::ForwardCommands::Purpose purpose) {
-  if (!owner || owner == shard_->self || !MayPassOn()) co_return std::nullopt;
+  if (!owner || owner == shard_->self) co_return std::nullopt;
   shard_->metrics->forwards.Add();
   // To read all fields here would take no less time.
   const bool whole = !redis::FieldsNeededBy(request.commands);
@@ -431,7 +428,7 @@ NodeId CommandRequests::FirstOwnerOf(const PlacedKey& key) const {
 
 Result<WriteTask> CommandRequests::Prepare(const KeyPtr& key, const BucketProperties& properties,
                                            CommandsRequest* request, TimePoint deadline) {
-  if (Status may = CheckRunsCommands(*shard_, key->key, properties); !may) return Fail(std::move(may.error()));
+  if (Status may = CheckRunsCommands(key->key, properties); !may) return Fail(std::move(may.error()));
   if (Status fits = CheckWordsOf(*shard_, *request); !fits) return Fail(std::move(fits.error()));
   Result<WriteTask> task = MakeWriteTask(*shard_, key, properties, request->options, deadline);
   if (!task) return task;

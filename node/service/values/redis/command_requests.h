@@ -13,7 +13,7 @@ namespace dynamo {
 class CommandRequests {
  public:
   // All outlive it.
-  CommandRequests(LocalShard* shard, Router* router, consistent::Groups* groups, const RedisFormat* format);
+  CommandRequests(LocalShard* shard, Router* router, consistent::Groups* groups);
 
   // As RedisHandler.
   Async<Result<CommandsReply>> Execute(KeyPtr key, CommandsRequest request, Origin origin);
@@ -72,8 +72,6 @@ class CommandRequests {
   Async<Result<CommandsReply>> Relay(KeyPtr key, CommandsRequest request, Origin origin);
   // If an owner that may run the key's commands is down only for this node: the other owners, then other members.
   std::vector<NodeId> IntermediariesOf(const PlacedKey& key) const;
-  // Members of the first release with Redis commands take only forwarded writes, and run them.
-  bool MayPassOn() const { return keys_.format->Current() != redis::MetadataFormat::kFirst; }
 
   // ---- Memory
   // Waits until there is room for BytesOfStep, whose errors it returns. `commands` outlives the call.

@@ -24,9 +24,8 @@ WallMicros TimeOfLastChange(const Object& before, WallMicros now) {
 
 }  // namespace
 
-RedisKeys::RedisKeys(LocalShard* local, const RedisFormat* metadata_format)
+RedisKeys::RedisKeys(LocalShard* local)
     : shard(local),
-      format(metadata_format),
       fields(local),
       scripts(local->config->step_memory_bytes_max / 64 / local->env.link->count()),
       // A write that has waited for a whole hold still has time to run.
@@ -36,9 +35,7 @@ RedisKeys::RedisKeys(LocalShard* local, const RedisFormat* metadata_format)
 redis::ExecContext RedisKeys::ContextFor(const PlacedKey& key, const CommandsRequest& request, const Object& object,
                                          const redis::SomeFields* some, WallMicros now) {
   redis::ExecContext context{now, request.protocol, shard->config->object_bytes_max, request.denied, &object, some};
-  // Older releases compute the version of a watched key without it.
-  context.reap_generation =
-      format->Current() == redis::MetadataFormat::kFirst ? 0 : shard->generations.Of(key.partition);
+  context.reap_generation = shard->generations.Of(key.partition);
   context.thread_time = shard->env.clock->thread_time();
   context.scripts = &scripts;
   context.reply_bytes_max = request.reply_bytes_max;
@@ -111,8 +108,7 @@ Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
       state.fields ? redis::KeyState(before, state.fields->fields, now) : redis::KeyState(before, now);
   const Result<uint64_t> time = shard_->hybrid_clock.Next(now, value.latest());
   if (!time) return Fail(time.error());
-  const redis::MetadataFormat format = keys_->format->Current();
-  value.BeginWrite({*time, actor}, format);
+  value.BeginWrite({*time, actor}, redis::MetadataFormat::kLives);
   if (shard_->sites().SharingOf(key.key.type) == nullptr) value.SetOfOneSite();
 
   redis::ExecContext context = keys_->ContextFor(key, request, before, state.fields ? &*state.fields : nullptr, now);
@@ -137,8 +133,7 @@ Result<NewVersion> CommandsMutation::RunCommands(const Before& state) {
   if (value.exists() && value.kind() == redis::Kind::kString) {
     if (Status grown = GrowRoom(value.value().size()); !grown) return Fail(std::move(grown.error()));
   }
-  // In the first format the time of a sibling is also a stamp.
-  const bool only_tidies = value.latest() < *time && format != redis::MetadataFormat::kFirst;
+  const bool only_tidies = value.latest() < *time;
   const WallMicros written_at = only_tidies ? TimeOfLastChange(before, now) : now;
   Write change{actor, !value.exists(), value.ToContent(written_at), written_at};
   // A script, a transaction or RESTORE can make many fields of few words.

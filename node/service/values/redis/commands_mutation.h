@@ -13,7 +13,7 @@ namespace dynamo {
 
 // What the Redis commands of one shard share.
 struct RedisKeys {
-  RedisKeys(LocalShard* local, const RedisFormat* metadata_format);
+  explicit RedisKeys(LocalShard* local);
 
   // See LongSteps. MustRest spares most commands the cost of a coroutine.
   bool MustRest(const std::vector<redis::Command>& commands) const {
@@ -27,7 +27,6 @@ struct RedisKeys {
                                 const redis::SomeFields* some, WallMicros now);
 
   LocalShard* shard;
-  const RedisFormat* format;
   FieldReader fields;
   redis::CompiledScripts scripts;
   KeyHolds holds;

@@ -30,11 +30,6 @@ Async<Status> Catalog::CheckType() {
   co_return Fail(NoSuchTable());
 }
 
-Status Catalog::CheckMembersSeal(std::string_view feature) const {
-  return CheckMembersSupport(*shard_->view(), kRelease030Version, feature,
-                             were_upgraded_ ? UnknownRelease::kIgnored : UnknownRelease::kOlder);
-}
-
 TablePtr Catalog::Cached(const std::string& name) const {
   const auto found = cache_.find(name);
   return found == cache_.end() ? nullptr : found->second;
@@ -74,12 +69,10 @@ Async<Status> Catalog::Refresh(TimePoint deadline) {
   const Result<Records> head = co_await calls_->ReadKeys(std::move(keys), deadline);
   if (!head) co_return Fail(head.error());
   if (on_log_) on_log_(head->records.back());
-  were_upgraded_ |= on_log_ && !head->records.back().value.empty();
   const consistent::Version changed = head->records.front().version;
   if (changed == refreshed_) co_return Status{};
   std::vector<CatalogHead::Change> changes =
       Decode<CatalogHead>(head->records.front().value).value_or(CatalogHead()).changes;
-  were_upgraded_ |= !changes.empty();
   changes.erase(changes.begin(), std::ranges::find(changes, refreshed_, &CatalogHead::Change::before));
   Status read = co_await (changes.empty() ? LoadAll(deadline)
                                           : LoadChanged(std::move(changes), head->next_version - 1, deadline));
@@ -174,7 +167,6 @@ Async<Result<std::map<Bytes, Task>>> Catalog::Tasks(TimePoint deadline) {
 }
 
 Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDefinition swap, TimePoint deadline) {
-  if (calls_->AreAllUpgraded()) swap.begins_changes.emplace();
   const Layout layout = calls_->layout();
   consistent::Call call =
       CallOn({layout.CatalogHead(), layout.DefinitionOf(name), layout.Fence(kCatalogPartition)}, swap);
@@ -184,7 +176,6 @@ Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDef
 }
 
 Async<> Catalog::RaiseClock() {
-  if (!CheckMembersSeal("")) co_return;
   const Seal above_items{HighestClock(co_await calls_->SealAll({}))};
   co_await calls_->SealEach({{kCatalogPartition, above_items}});
 }

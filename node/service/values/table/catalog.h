@@ -29,9 +29,6 @@ class Catalog {
   void KeepRefreshing() { refreshing_.Wake(kRefreshEvery); }
   // Each refresh then also reads the state of the log, so that a cluster without a log sends no message for it.
   void WatchLog(std::function<void(const Record&)> on_log) { on_log_ = std::move(on_log); }
-  // Whether all members can seal. One that has been down since this node started counts if the catalog shows that all
-  // were upgraded. Errors as CheckMembersSupport.
-  Status CheckMembersSeal(std::string_view feature) const;
   // From the cache if possible.
   Async<Result<TablePtr>> FindById(uint64_t id, TimePoint deadline);
   Async<Result<std::vector<std::string>>> List(std::string after, size_t limit, TimePoint deadline);
@@ -67,7 +64,6 @@ class Catalog {
   TableCalls* calls_;
   LocalShard* shard_;
   std::function<void(const Record&)> on_log_;
-  bool were_upgraded_ = false;
   KeyLocks loading_;
   std::map<std::string, TablePtr> cache_;
   consistent::Version refreshed_ = 0;  // Of the catalog's head.

@@ -1,6 +1,7 @@
 #include "node/service/values/table/floors.h"
 
 #include "node/core/table/replica_record.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/base/range_scan.h"
 
 namespace dynamo::table {

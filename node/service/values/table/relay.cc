@@ -81,7 +81,6 @@ Range Relay::FeedAfter(const Bytes& key) const {
 }
 
 void Relay::Adopt(const Fence& fence) {
-  has_cursor_ = !fence.cursors.empty() || calls_->AreAllUpgraded();
   delivered_ = std::max(delivered_, fence.CursorOf(FeedCursor::kRelay));
   std::erase_if(parked_, [&fence](const auto& target) { return fence.Parked(target.first) == nullptr; });
   for (const ParkedTarget& target : fence.parked) parked_[target.target].since_us = target.parked_us;
@@ -134,7 +133,7 @@ Async<Result<Duration>> Relay::Turn() {
     if (Status stored = co_await StoreCursor(); !stored) co_return Fail(std::move(stored.error()));
   }
   if (!parked_.empty()) co_await DrainQueues();
-  if (!has_backlog_ && has_cursor_) followed_term_ = term;
+  if (!has_backlog_) followed_term_ = term;
   co_return has_backlog_ ? Job::kNoPause : Job::kUntilWoken;
 }
 
@@ -143,17 +142,15 @@ Async<Status> Relay::DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes
   std::vector<consistent::Call> calls;
   std::vector<PartitionId> asked;
   for (auto& [target, deliver] : of_targets) {
-    if (parked_.contains(target) || (has_cursor_ && !calls_->HasMajority(target))) {
+    if (parked_.contains(target) || !calls_->HasMajority(target)) {
       advance.parkings.push_back({target, std::move(deliver)});
     } else {
       calls.push_back(CallOn({calls_->layout().Mark(target, partition_)}, deliver));
       asked.push_back(target);
     }
   }
-  const std::vector<consistent::Reply> replies =
-      co_await calls_->DeliverEach(std::move(calls), has_cursor_ ? std::optional(kParkedAfter) : std::nullopt);
+  const std::vector<consistent::Reply> replies = co_await calls_->DeliverEach(std::move(calls), kParkedAfter);
   for (size_t i = 0; i < replies.size(); ++i) {
-    if (!replies[i] && !has_cursor_) co_return Fail(replies[i].error());
     if (!replies[i]) advance.parkings.push_back({asked[i], std::move(of_targets[asked[i]])});
   }
   if (advance.parkings.empty()) co_return Status{};
@@ -166,23 +163,10 @@ Async<Status> Relay::DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes
 }
 
 Async<Status> Relay::StoreCursor() {
-  Status stored;
-  if (has_cursor_) {
-    const Advance advance{{FeedCursor::kRelay, delivered_}};
-    stored = (co_await calls_->Run(CallOn({calls_->layout().Fence(partition_)}, advance))).map([](const Bytes&) {});
-  } else {
-    stored = co_await DeleteDelivered();
-  }
-  if (stored) unstored_ = 0;
-  co_return stored;
-}
-
-Async<Status> Relay::DeleteDelivered() {
-  Range range = FeedAfter(deleted_);
-  range.KeepThrough(delivered_);
-  const Purge purge{range.bucket};
-  if (Status swept = co_await calls_->SweepRange(CallOnRange(std::move(range), purge)); !swept) co_return swept;
-  deleted_ = delivered_;
+  const Advance advance{{FeedCursor::kRelay, delivered_}};
+  const consistent::Reply stored = co_await calls_->Run(CallOn({calls_->layout().Fence(partition_)}, advance));
+  if (!stored) co_return Fail(stored.error());
+  unstored_ = 0;
   co_return Status{};
 }
 

@@ -55,7 +55,6 @@ class Relay {
   // `through`: the last entry that the batch completes, or an earlier one.
   Async<Status> DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes through);
   Async<Status> StoreCursor();
-  Async<Status> DeleteDelivered();
 
   // Delivers the queues of the targets that may answer, until one fails.
   Async<> DrainQueues();
@@ -66,12 +65,10 @@ class Relay {
   size_t* all_tail_bytes_;
   PartitionId partition_;
   LeaderJob job_;
-  Bytes delivered_, deleted_;  // The last such keys. A new leader begins at the stored cursor.
+  Bytes delivered_;  // The last such key. A new leader begins at the stored cursor.
   std::map<PartitionId, Parked> parked_;
   size_t unstored_ = 0, room_wanted_ = 0;  // Entries after the stored cursor; bytes.
   uint32_t reviews_ = partition_;          // The partitions take turns.
-  // Before all members are upgraded there is no cursor: the relay waits for each target, and deletes what it delivers.
-  bool has_cursor_ = false;
   bool store_due_ = false, has_backlog_ = false;
   WallMicros oldest_us_ = 0;
 

@@ -52,7 +52,6 @@ Async<Status> TrimShard(TableCalls* calls, Range records, Trim trim) {
     if (!found->through) co_return Status{};
     first.KeepAfter(*found->through);
   }
-  if (calls->AreAllUpgraded()) trim.by_floor.emplace();
   co_return co_await calls->SweepRange(CallOnShard(std::move(records), trim, peer::GroupCall::CHANGE));
 }
 

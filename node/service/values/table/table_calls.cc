@@ -67,8 +67,7 @@ Async<> TableCalls::DeliverInto(consistent::Call call, consistent::Reply* reply)
   }
 }
 
-Async<std::vector<consistent::Reply>> TableCalls::DeliverEach(std::vector<consistent::Call> calls,
-                                                              std::optional<Duration> patience) {
+Async<std::vector<consistent::Reply>> TableCalls::DeliverEach(std::vector<consistent::Call> calls, Duration patience) {
   std::vector<consistent::Reply> replies(calls.size());
   TaskGroup running(shard_->env.scope);
   for (size_t i = 0; i < calls.size(); ++i) {
@@ -77,7 +76,7 @@ Async<std::vector<consistent::Reply>> TableCalls::DeliverEach(std::vector<consis
     } else {
       co_await shard_->env.scope->Suspend([this](Scope::Ticket ticket) { waiting_relays_.push_back(ticket); });
     }
-    if (patience) calls[i].deadline = shard_->DeadlineAfter(*patience, calls[i].arguments.size());
+    calls[i].deadline = shard_->DeadlineAfter(patience, calls[i].arguments.size());
     running.Spawn(DeliverInto(std::move(calls[i]), &replies[i]));
   }
   co_await running.WaitAll();

@@ -9,7 +9,6 @@
 #include "common/base/prefix.h"
 #include "node/core/table/calls.h"
 #include "node/core/table/item/codec.h"
-#include "node/protocol/protocol_versions.h"
 #include "node/service/consistent/groups.h"
 
 namespace dynamo::table {
@@ -70,8 +69,6 @@ class TableCalls {
   Layout layout() const { return Layout(shard_->topology().partitions); }
   std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({kTablesType, partition}); }
 
-  // Whether all members read the cursors and the revisions of tables in a fence, and delete below floors.
-  bool AreAllUpgraded() const { return CheckMembersSupport(*shard_->view(), kRelease030Version, "").has_value(); }
   // As far as the failure detector tells.
   bool HasMajority(PartitionId partition) const;
 
@@ -85,8 +82,7 @@ class TableCalls {
   Async<std::vector<consistent::Reply>> RunEach(std::vector<consistent::Call> calls);
   // The same for the relays, which take turns: together they could send so much that healthy targets seem late.
   // `patience`: for each call, from its turn on.
-  Async<std::vector<consistent::Reply>> DeliverEach(std::vector<consistent::Call> calls,
-                                                    std::optional<Duration> patience);
+  Async<std::vector<consistent::Reply>> DeliverEach(std::vector<consistent::Call> calls, Duration patience);
   // The same without the replies. Returns one of the errors.
   Async<Status> RunAll(std::vector<consistent::Call> calls);
   // Repeats a call whose reply is Swept for each page of its range.

@@ -59,8 +59,6 @@ Async<Result<TableSizes::Estimate>> TableSizes::AskLeader(Question question) {
   const TimePoint until = shard_->Now() + kCountAwaitedFor;
   for (Backoff backoff(std::chrono::milliseconds(200), std::chrono::seconds(20)); shard_->Now() < until;) {
     const auto answer = (co_await catalog_->calls()->Run(call)).and_then(Decode<LeadersEstimate>);
-    // The leader is of release 0.2.0.
-    if (!answer && answer.error().code == Errc::kUnsupported) co_return co_await Count(question);
     if (!answer) co_return Fail(answer.error());
     if (const Duration valid_for = std::min(Duration(answer->valid_for_us), kEstimateValidFor); valid_for > Duration(0))
       co_return Estimate{{answer->items, answer->bytes}, shard_->Now() + valid_for};

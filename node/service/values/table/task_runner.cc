@@ -67,11 +67,7 @@ Async<Result<Duration>> TaskRunner::RaiseFences() {
 
 Async<std::map<PartitionId, Error>> TaskRunner::RaiseIn(std::set<PartitionId> partitions, const Tasks* tasks) {
   RaiseFence raise;
-  const bool by_table = calls_->AreAllUpgraded();
-  for (const auto& [key, task] : *tasks) {
-    if (by_table) raise.tables.push_back({task.table_id, task.revision});
-    if (!by_table) raise.revision = std::max(raise.revision, task.revision);
-  }
+  for (const auto& [key, task] : *tasks) raise.tables.push_back({task.table_id, task.revision});
   std::map<PartitionId, Error> failed;
   std::vector<PartitionId> asked;
   std::vector<consistent::Call> raises;

@@ -64,8 +64,6 @@ bool TaskWalk::WritePositions(Task* task) const {
   for (const auto& [partition, part] : parts_) keys.push_back(part.next_key);
   if (next_ < calls_->layout().partitions()) keys.push_back(FirstKeyIn(task_.bucket, next_));
   if (keys.empty()) return false;
-  // Release 0.2.0 knows only one position.
-  if (!calls_->AreAllUpgraded()) keys.resize(1);
   Bytes last = std::move(keys.back());
   keys.pop_back();
   const bool differs = last != task->next_key || keys != task->earlier_keys;

@@ -64,13 +64,12 @@ class Transaction {
     id_.attempt = env_.random->Secret() | 1;
     id_.token = token.empty() ? HashOf("", id_.attempt) : HashOf(token);
     const std::optional<PartitionId> only = OnlyPartitionOf(writes_, names_);
-    const bool is_together = only && calls_->AreAllUpgraded();
-    if (token.empty()) co_return co_await (is_together ? RunTogether() : RunWithLocks());
-    if (!is_together) {
+    if (token.empty()) co_return co_await (only ? RunTogether() : RunWithLocks());
+    if (!only) {
       if (Status turn = co_await AwaitTurn(); !turn) co_return Fail(std::move(turn.error()));
     }
 
-    const Result<TransactionStatus> status = co_await BeginAs(is_together ? only : std::nullopt);
+    const Result<TransactionStatus> status = co_await BeginAs(only);
     if (!status || !status->home || status->attempt != id_.attempt) co_return co_await GoOnFrom(status);
     // Rule 22.
     const TransactionId claim = id_;
@@ -322,7 +321,7 @@ Async<Result<Items>> ReadWithOneCall(Catalog* catalog, const std::vector<TableGe
     names.push_back(*std::move(name));
     together.gets.push_back({projection});
   }
-  if (!OnlyPartitionOf(*gets, names) || !catalog->calls()->AreAllUpgraded()) co_return Items();
+  if (!OnlyPartitionOf(*gets, names)) co_return Items();
   together.bytes_max = bytes_max;
   const consistent::Call call = Until(deadline, CallOn(std::move(names), together, peer::GroupCall::READ));
   auto found = (co_await catalog->RunFenced(gets->front().table, &call)).and_then(Decode<std::vector<Got>>);

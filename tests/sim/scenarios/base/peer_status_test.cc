@@ -42,7 +42,7 @@ class PeerStatus : public testing::TestWithParam<std::tuple<MemberState, ShardIn
     requests[1].mutable_replica_put()->set_object(object);
     requests[2] = requests[1];
     requests[2].mutable_replica_put()->set_hint_for(1);
-    ToProto(kAnother, requests[3].mutable_forward_get()->mutable_key());
+    ToProto(kAnother, requests[3].mutable_forward_update()->mutable_key());
     ToProto(kAnother, requests[4].mutable_forward_put()->mutable_key());
     ToProto(kAnother, requests[5].mutable_forward_delete()->mutable_key());
     return requests;

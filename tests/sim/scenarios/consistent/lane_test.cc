@@ -1,7 +1,6 @@
 // The steps of many groups in one message.
 #include <gtest/gtest.h>
 
-#include "node/protocol/protocol_versions.h"
 #include "node/service/consistent/round.h"
 #include "tests/sim/scenarios/consistent/consistent_cluster.h"
 
@@ -31,17 +30,13 @@ TEST(Lane, LeaderCountsItselfOnlyAfterItsSync) {
   }
 }
 
-TEST(Lane, EachOwnerMergesTheLastStepInEitherRelease) {
-  for (const uint8_t version : {kRelease020Version, kRelease030Version}) {
-    SimClusterConfig config = ThreeOwners();
-    config.protocol_version = version;
-    ConsistentCluster cluster(config);
-    const Bytes context = Must(cluster.Put(0, Seat(0), "first")).context;
-    Must(cluster.Put(0, Seat(0), "last", context));
-    cluster.RunFor(50ms);
-    for (size_t owner = 0; owner < cluster.size(); ++owner)
-      EXPECT_EQ(*cluster.StoredAt(owner, Seat(0)), *cluster.StoredAt(cluster.WalkOf(Seat(0))[0], Seat(0)));
-  }
+TEST(Lane, EachOwnerMergesTheLastStep) {
+  ConsistentCluster cluster(ThreeOwners());
+  const Bytes context = Must(cluster.Put(0, Seat(0), "first")).context;
+  Must(cluster.Put(0, Seat(0), "last", context));
+  cluster.RunFor(50ms);
+  for (size_t owner = 0; owner < cluster.size(); ++owner)
+    EXPECT_EQ(*cluster.StoredAt(owner, Seat(0)), *cluster.StoredAt(cluster.WalkOf(Seat(0))[0], Seat(0)));
 }
 
 TEST(Lane, OwnerThatHasMissedStepsStandsInForASilentOneAtOnce) {

@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "node/protocol/protocol_versions.h"
 #include "tests/sim/scenarios/consistent/consistent_cluster.h"
 
 namespace dynamo::sim {
@@ -12,15 +11,6 @@ using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-TEST(ConsistentObjects, AreRefusedWhileAMemberRunsAnEarlierRelease) {
-  SimClusterConfig config = Nodes(3);
-  config.protocol_version = kRelease012Version;
-  TestCluster cluster(config);
-  const auto created = cluster.Change(0, CreateBucketType{"seats", {ConflictPolicy::kConsistent, 3}});
-  ASSERT_FALSE(created);
-  EXPECT_THAT(created.error().message, HasSubstr("upgrade first"));
-}
 
 // Each node sends the request with its own number as the value. Returns the values of those that succeed.
 std::vector<std::string> WinnersOf(ConsistentCluster& cluster, PutRequest request) {
@@ -125,10 +115,15 @@ TEST(ConsistentObjects, ReceiptOfAForgottenMemberIsReaped) {
   const size_t outsider = cluster.WalkOf(Seat(1))[3];
   Must(cluster.Put(outsider, Seat(1), "taken"));
   const NodeId id = cluster.IdOf(outsider);
-  const auto name =
-      consistent::ReceiptName(id, PlaceOnRing(Seat(1), *cluster.NewestTopology())->partition, config.partitions);
+  const PartitionId partition = PlaceOnRing(Seat(1), *cluster.NewestTopology())->partition;
+  const auto name = consistent::ReceiptName(id, partition, config.partitions);
   const ObjectKey receipt{"seats", name.bucket, name.key};
   const size_t owner = cluster.WalkOf(Seat(1))[0];
+  // Steps carry the receipt until an empty change stores it.
+  Shard& shard = ShardOf(cluster, owner);
+  const consistent::Call empty_change{
+      .group = {"seats", partition}, .keys = {}, .deadline = shard.context().Now() + 5s};
+  Must(cluster.Await(shard.groups().Run(empty_change)));
   Must(cluster.Change(owner, cluster.Leaving({outsider})));
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.NewestTopology()->StatusOf(id) == MembershipStatus::kRemoved; }));
   Must(cluster.Change(owner, ForgetMember{id}));

@@ -5,6 +5,7 @@
 #include <deque>
 #include <set>
 
+#include "node/core/consistent/carried_receipts.h"
 #include "node/core/redis/key_name.h"
 #include "tests/sim/cluster/redis_connection.h"
 #include "tests/sim/scenarios/consistent/consistent_cluster.h"
@@ -144,7 +145,9 @@ TEST_F(ConsistentRedis, ForgetsTheReplyWithADeletedValue) {
         cluster_.node(cluster_.WalkOf(redis::ObjectOf(0, "token"))[1]).disk().applied(ColumnFamily::kObjects);
     return std::ranges::any_of(objects, [](const auto& object) { return object.second.find("secret") != Bytes::npos; });
   };
-  Do(0, {{"set", "token", "secret"}, {"getdel", "token"}});
+  // A step only carries a shorter receipt.
+  const std::string value = "secret" + std::string(consistent::CarriedReceipts::kBytesMax, '.');
+  Do(0, {{"set", "token", value}, {"getdel", "token"}});
   cluster_.RunFor(1s);
   EXPECT_TRUE(is_stored());
   cluster_.RunFor(10s);

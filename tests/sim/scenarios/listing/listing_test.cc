@@ -139,23 +139,23 @@ TEST(Listing, InvalidRequestsAreRejected) {
   EXPECT_EQ(SendAs(cluster, NodeId{0x5eed}, 0, get).error().code, Errc::kWrongCluster) << "not from a member";
 }
 
-// A member that runs a release without listings.
-class OlderRelease : public PeerHandler {
+// A member that fails each request.
+class FailingMember : public PeerHandler {
  public:
   void OnPeerRequest(PeerRequest /*request*/, Responder respond) override {
-    respond(EncodeFailure({Errc::kUnsupported, "unknown request"}));
+    respond(EncodeFailure({Errc::kStorage, "the disk has failed"}));
   }
   void OnPeerUnreachable(NodeId /*peer*/) override {}
 };
 
-TEST(Listing, ErrorNamesMembersToUpgradeIfNoOtherOwnerIs) {
-  OlderRelease older;
+TEST(Listing, ErrorNamesTheMemberThatFailsIfNoOtherOwnerIs) {
+  FailingMember failing;
   for (const uint32_t n_val : {1, 3}) {
     TestCluster cluster(SmallPages(5, n_val));
     const std::vector<std::string> keys = PutNumberedKeys(cluster, 20);
-    ShardOf(cluster, 2).context().env.transport->SetHandler(&older);
+    ShardOf(cluster, 2).context().env.transport->SetHandler(&failing);
     if (n_val == 1) {
-      EXPECT_THAT(ErrorThrough(cluster, 0).message, HasSubstr("upgrade first: node3"));
+      EXPECT_THAT(ErrorThrough(cluster, 0).message, HasSubstr("node3: the disk has failed"));
     } else {
       EXPECT_EQ(KeysThrough(cluster, 0), keys);
     }

@@ -42,16 +42,5 @@ TEST(AllowMult, ADeletionRemovesValuesThatAreNotShown) {
   EXPECT_TRUE(Must(cluster.Get(1, kDefaultKey)).object.deleted());
 }
 
-TEST(AllowMult, ErrorNamesMembersOfOlderReleases) {
-  SimClusterConfig config;
-  config.protocol_version = 1;
-  TestCluster cluster(config);
-  EXPECT_EQ(SetAllowMult(cluster, true).error().code, Errc::kConflict);
-  EXPECT_THAT(SetAllowMult(cluster, false, "siblings").error().message, HasSubstr("node1 (release"));
-  // These change nothing.
-  Must(SetAllowMult(cluster, false));
-  Must(SetAllowMult(cluster, true, "siblings"));
-}
-
 }  // namespace
 }  // namespace dynamo::sim

@@ -33,17 +33,6 @@ TEST_F(Reads, AskTheOwnersThemselves) {
   EXPECT_THAT(cluster_.Read(outsider_, kKey), ElementsAre("bread"));
 }
 
-TEST_F(Reads, AreAnsweredForReleasesThatForwardThem) {
-  Must(cluster_.Put(walk_[0], kKey, "milk", {}, kByAll));
-  peer::Request request;
-  ToProto(kKey, request.mutable_forward_get()->mutable_key());
-  for (const size_t to : {walk_[0], walk_[3]}) {
-    const peer::Response reply = Must(SendAs(cluster_, cluster_.IdOf(outsider_), to, request));
-    EXPECT_THAT(ValuesOf(Must(DecodeObject(reply.forward_reply().object()))), ElementsAre("milk"));
-    EXPECT_FALSE(reply.forward_reply().context().empty());
-  }
-}
-
 TEST_F(Reads, NeedNoOwnerThatHangs) {
   Must(cluster_.Put(walk_[0], kKey, "milk", {}, kByAll));
   for (const size_t place : {0, 1, 2}) {

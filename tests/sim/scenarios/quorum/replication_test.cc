@@ -105,7 +105,8 @@ TEST(DataPath, SingleNodeHasEffectiveNOfOne) {
 
 // There are fallbacks, and the disks need three seconds for the object.
 TEST(DataPath, ReadsLargeObjectFromSlowDisks) {
-  SimClusterConfig config = Nodes(6);
+  // Anti-entropy would keep the same disks busy with the object, or bring it before the read.
+  SimClusterConfig config = WithoutAntiEntropy(Nodes(6));
   config.disk.bytes_per_second = 10'000'000;
   config.disk.memory_misses = 1;
   config.service.hint_bytes_max = 0;

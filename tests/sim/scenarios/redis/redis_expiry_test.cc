@@ -160,7 +160,7 @@ RestoreOutcome RestoreAfter(const std::function<void(RedisCluster*)>& mistake, s
   cluster.Do(first, kKeyName, std::move(meanwhile));
   EXPECT_NE(EncodeObject(stored()), EncodeObject(before));
   const RestoreTerms terms{ActorId{7}, began, began, /*replace=*/true};
-  return redis::RestoreKey(stored(), backed_up, terms, redis::MetadataFormat::kLives, began).outcome;
+  return redis::RestoreKey(stored(), backed_up, terms, began).outcome;
 }
 
 TEST(Redis, ARestoreTakesNeitherAMergeNorTheRemovalOfAnExpiredValueForTheWriteOfAClient) {

@@ -19,17 +19,13 @@ constexpr int kKeys = 200;  // More than one batch.
 
 class ObjectBatchesTest : public testing::Test {
  protected:
-  static SimClusterConfig ConfigOf(uint32_t protocol_version) {
+  static SimClusterConfig Config() {
     SimClusterConfig config = Nodes(3);
-    config.protocol_version = protocol_version;
     config.service.hint_bytes_max = 0;
     config.service.anti_entropy_interval = Duration(0);
     return config;
   }
-  explicit ObjectBatchesTest(uint32_t protocol_version = kProtocolVersions.newest)
-      : cluster_(ConfigOf(protocol_version)) {
-    CreateDataTypes(cluster_);
-  }
+  ObjectBatchesTest() : cluster_(Config()) { CreateDataTypes(cluster_); }
 
   static std::vector<ObjectKey> AllKeys() {
     std::vector<ObjectKey> keys;
@@ -154,21 +150,6 @@ TEST_F(ObjectBatchesTest, TellThatTheDiskIsFull) {
   for (const Status& result : Send(ObjectsOf({NumberedKey(0), {"lww", "b", "1"}, {"lww", "b", "2"}}))) {
     ASSERT_FALSE(result.has_value());
   }
-}
-
-class EarlierReleases : public ObjectBatchesTest {
- protected:
-  EarlierReleases() : ObjectBatchesTest(/*protocol_version=*/2) {}
-};
-
-TEST_F(EarlierReleases, GetObjectsOneByOne) {
-  cluster_.Crash({2});
-  WriteAll(0);
-  StartAll();
-  const uint64_t before = cluster_.network().counts().messages;
-  EXPECT_EQ(Stored(Send(ObjectsOf(AllKeys()))), AllKeys().size());
-  EXPECT_GE(cluster_.network().counts().messages - before, 2 * AllKeys().size());
-  ExpectAllEqual();
 }
 
 TEST_F(ObjectBatchesTest, TellWhichKeysAreAbsent) {

@@ -105,22 +105,11 @@ TEST_P(MemoryReadsBesideAWriter, FindNothingOnceTheObjectIsRemoved) {
   const auto removed = cluster_.Begin(ShardAt(0).store.RemoveAll({object}, [](const PlacedKey&) { return true; }));
   cluster_.RunUntil([&] {
     ShardAt(0).replica.TryRead(*Placed());
+    ShardAt(0).store.TryLoad(*Placed());
     return removed->has_value();
   });
   EXPECT_EQ(**removed, std::vector{Removal::kRemoved});
   EXPECT_EQ(Must(*ShardAt(0).replica.TryRead(*Placed())).empty(), IsWithoutBug());
-}
-
-TEST_F(MemoryReads, AnswerTheDigestChecksOfEarlierReleases) {
-  peer::Request request;
-  ToProto(ShardAt(0), {Placed()->partition, 0}, request.mutable_digest_check()->mutable_range());
-  ByteWriter objects(request.mutable_digest_check()->mutable_objects());
-  for (const Hash128 digest : {DigestOf(*cluster_.StoredAt(0, kKey)), Hash128{1, 1}}) {
-    objects.Hash(Placed()->position);
-    objects.Hash(digest);
-    objects.U64(0);
-  }
-  EXPECT_THAT(Must(SendAs(cluster_, cluster_.IdOf(0), 1, request)).digests_checked().equal(), ElementsAre(1, 0));
 }
 
 TEST_F(MemoryReads, RejectQuestionsWhoseAnswerCouldBeTooLarge) {
@@ -236,7 +225,7 @@ TEST(DiskReads, OneReadOfAnOutdatedTombstoneRepairsIt) {
   EXPECT_THAT(Stored(cluster, 2, kKey), ElementsAre("new"));
 }
 
-class MemoryReadsOfABadDisk : public MemoryReads, public WithPlantedBug {
+class MemoryReadsOfABadDisk : public MemoryReads {
  protected:
   static SimClusterConfig Scanned() {
     SimClusterConfig config;
@@ -244,15 +233,27 @@ class MemoryReadsOfABadDisk : public MemoryReads, public WithPlantedBug {
     config.service.anti_entropy_rescan = 5s;
     return config;
   }
-  MemoryReadsOfABadDisk() : MemoryReads(Planted(Scanned())) {}
+  MemoryReadsOfABadDisk() : MemoryReads(Scanned()) {}
 };
-INSTANTIATE_TEST_SUITE_P(Planted, MemoryReadsOfABadDisk, testing::Values(kNoBug, "repair-trusts-memory"));
 
-TEST_P(MemoryReadsOfABadDisk, DoNotHideDamageFromRepair) {
+TEST_F(MemoryReadsOfABadDisk, DoNotHideDamageFromRepair) {
   ASSERT_TRUE(cluster_.node(0).disk().SpoilOne());
   EXPECT_THAT(cluster_.Read(0, kKey), ElementsAre("value"));
-  const auto is_repaired = [&] { return DecodeObject(*cluster_.StoredAt(0, kKey)).has_value(); };
-  EXPECT_EQ(cluster_.RunUntil(is_repaired), IsWithoutBug());
+  EXPECT_TRUE(cluster_.RunUntil([&] { return DecodeObject(*cluster_.StoredAt(0, kKey)).has_value(); }));
+}
+
+class RepairBesideMemory : public MemoryReads, public WithPlantedBug {
+ protected:
+  RepairBesideMemory() : MemoryReads(Planted(Config())) {}
+};
+INSTANTIATE_TEST_SUITE_P(Planted, RepairBesideMemory, testing::Values(kNoBug, "repair-trusts-memory"));
+
+TEST_P(RepairBesideMemory, ReplacesTheDamagedCopyOnTheDisk) {
+  const Bytes intact = *cluster_.StoredAt(0, kKey);
+  ASSERT_TRUE(cluster_.node(0).disk().SpoilOne());
+  ASSERT_TRUE(ShardAt(0).store.cache().Read(Placed()->position));
+  Must(cluster_.Await(ShardAt(0).replica.Replace(Placed(), intact, /*reap_generation=*/0)));
+  EXPECT_EQ(*cluster_.StoredAt(0, kKey) == intact, IsWithoutBug());
 }
 
 TEST(DiskReads, OfALostLargeObjectRepairItAtAnOwnerAndElsewhere) {

@@ -1,6 +1,7 @@
 // Tables at their edges: the largest items, repeated losses, and backups beside deletions.
 #include <gmock/gmock.h>
 
+#include "node/protocol/backup_files.h"
 #include "tests/sim/scenarios/backup/backup_jobs.h"
 #include "tests/sim/scenarios/tables/orders_cluster.h"
 
@@ -70,12 +71,21 @@ TEST(TableLimits, IndexesFollowAfterTheSecondTotalLossOfTheirSources) {
   }
 }
 
-// Until all members are upgraded, a backup is not one cut.
+// As in a backup whose reader was dropped, or in one of release 0.2.0.
+void RemoveCuts(OrdersCluster* cluster) {
+  for (auto& [name, file] : cluster->backups().files(kBackups)) {
+    if (!name.starts_with("manifests/")) continue;
+    peer::BackupManifest manifest;
+    Must(DecodeBackupBlock(file, &manifest));
+    manifest.clear_cut();
+    file = EncodeBackupBlock(manifest);
+  }
+}
+
 TEST(TableLimits, ATableThatIsDeletedDuringABackupWithoutACutIsNotRestoredAsWhole) {
   for (const std::string_view bug : {kNoBug, std::string_view("deleted-table-counts-as-whole")}) {
     SimClusterConfig config = ConsistentCluster::Config(3);
     config.planted = bug;
-    config.protocol_version = kRelease020Version;
     OrdersCluster cluster(config, /*n_val=*/1);
     for (int i = 0; i < 50; ++i)
       cluster.Write(table::ItemWith({{"pk", table::Text(std::to_string(i))}, {"sk", table::Text("k")}}));
@@ -85,6 +95,7 @@ TEST(TableLimits, ATableThatIsDeletedDuringABackupWithoutACutIsNotRestoredAsWhol
     EXPECT_TRUE(cluster.RunUntil([&] { return std::ranges::any_of(cluster.backups().files(kBackups), has_catalog); }));
     cluster.DeleteTable();
     EXPECT_EQ(AwaitJob(cluster, cluster.at, backup).state, BackupProgress::State::kDone);
+    RemoveCuts(&cluster);
     BackupJob restore = JobOf(BackupJob::Kind::kRestore);
     restore.type = kTablesType;
     restore.bucket = "orders";

@@ -451,13 +451,12 @@ TEST(Recovery, ATableThatIsDeletedDuringABackupIsNotInItsCut) {
   EXPECT_THAT(Must(cluster.Restored(JobOf(BackupJob::Kind::kRestore))).tables, IsEmpty());
 }
 
-TEST(Recovery, AMemberOfUnknownReleaseHindersNeitherACutNorTheLog) {
+TEST(Recovery, AMemberThatIsDownSinceTheStartHindersNeitherACutNorTheLog) {
   LoggedCluster cluster;
   const table::Item item = cluster.PutIn(1);
   cluster.Crash({0, 1, 2});
   for (const size_t node : {0u, 1u}) cluster.node(node).Start();
   cluster.RunFor(1min);
-  ASSERT_FALSE(cluster.tables().calls()->AreAllUpgraded());
   EXPECT_NE(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).cut_us, 0u);
   cluster.StartLog();
   EXPECT_EQ(cluster.ItemsAt(cluster.Logged()), Items{item});

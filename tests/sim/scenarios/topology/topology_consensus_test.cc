@@ -35,16 +35,6 @@ TEST(TopologyConsensus, AnyNodeServesTypeRightAfterItsCreation) {
   }
 }
 
-TEST(TopologyConsensus, RejectsDataTypesThatMembersCannotRead) {
-  SimClusterConfig config = Voters(3);
-  config.protocol_version = 1;
-  TestCluster cluster(config);
-  const Error refused = cluster.Change(0, CreateBucketType{"sets", {.datatype = CrdtType::kSet}}).error();
-  EXPECT_EQ(refused.code, Errc::kConflict);
-  EXPECT_THAT(refused.message, HasSubstr("upgrade first: node"));
-  Must(cluster.Change(0, CreateBucketType{"carts", {}}));
-}
-
 TEST(TopologyConsensus, ConcurrentChangesAtSameEpochConflict) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);

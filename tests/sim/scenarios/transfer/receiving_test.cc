@@ -213,25 +213,6 @@ TEST_F(TransferTest, DoesNotSendExistingObjectsAgain) {
   EXPECT_EQ(SampleAt(3, "dynamo_transfer_objects_total"), 0u);
 }
 
-// ---- Earlier releases
-
-class EarlierOwners : public TransferTest {
- protected:
-  static SimClusterConfig OfVersion2() {
-    SimClusterConfig config = ThreeAndASpare();
-    config.protocol_version = 2;
-    return config;
-  }
-  EarlierOwners() : TransferTest(OfVersion2()) {}
-};
-
-TEST_F(EarlierOwners, ChangeAsBefore) {
-  PutAll();
-  Grow();
-  RunUntilMoved();
-  ExpectAllInPlace();
-}
-
 // ---- Changes that are cancelled
 
 TEST_F(TransferTest, CancelledChangeLeavesNothingBehind) {

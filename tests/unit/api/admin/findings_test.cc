@@ -107,8 +107,7 @@ TEST(Findings, NameEachDepartureFromTheChecklist) {
        {"little-free-space", [](auto&, auto&, auto& node) { node.disk.free_bytes = 39 * kGiB; }},
        {"few-open-files", [](auto&, auto&, auto& node) { node.setup.descriptors_max = 12'000; }},
        {"no-anti-entropy", [](auto&, auto&, auto& node) { node.setup.has_anti_entropy = false; }},
-       {"no-log", [](auto& all, auto&, auto&) { all.has_tables_without_log = true; }},
-       {"old-release", [](auto& all, auto&, auto&) { all.members[0].checkup = Fail(Errc::kUnsupported, ""); }}});
+       {"no-log", [](auto& all, auto&, auto&) { all.has_tables_without_log = true; }}});
 }
 
 TEST(Findings, GiveCommandsForThePlaceWhereTheNodeRuns) {

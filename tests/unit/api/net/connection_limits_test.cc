@@ -65,9 +65,7 @@ TEST(ConnectionPool, LimitsAllApisTogetherAndTheLogNamesTheBudget) {
   EXPECT_EQ(redis.open(), 2u);
 }
 
-TEST(ApiLabelsTest, KeepTheFormerNameOfTheLabel) {
-  EXPECT_EQ(ApiLabels("http"), (Labels{{"api", "http"}, {"door", "http"}}));
-}
+TEST(ApiLabelsTest, KeepTheFormerNameOfTheLabel) { EXPECT_EQ(ApiLabels("http"), (Labels{{"api", "http"}})); }
 
 TEST(ConnectionShareTest, LogsTheBeginningAndEndOfRejectionsOnce) {
   std::vector<std::string> lines;

@@ -194,13 +194,12 @@ TEST_F(RedisMerge, ARestoreThatReplacesTakesBackAContentType) {
   backed_up.siblings[0].content.content_type = "text/html";
   RestoreTerms terms{{9}, a_.now + kOneSecond, a_.now + kOneSecond};
   terms.replace = true;
-  const RestoredObject restored = RestoreKey(a_.object, backed_up, terms, MetadataFormat::kLives, /*now=*/0);
+  const RestoredObject restored = RestoreKey(a_.object, backed_up, terms, /*now=*/0);
   ASSERT_EQ(restored.outcome, RestoreOutcome::kRestored);
   EXPECT_EQ(restored.object.siblings.at(0).content.content_type, "text/html");
   terms = {{10}, a_.now + 2 * kOneSecond, a_.now + 2 * kOneSecond};
   terms.replace = true;
-  EXPECT_EQ(RestoreKey(restored.object, backed_up, terms, MetadataFormat::kLives, /*now=*/0).outcome,
-            RestoreOutcome::kKept);
+  EXPECT_EQ(RestoreKey(restored.object, backed_up, terms, /*now=*/0).outcome, RestoreOutcome::kKept);
 }
 
 TEST_F(RedisMerge, ASetTakesTheExpiryAwayFromALaterIncrement) {
@@ -223,7 +222,7 @@ TEST_F(RedisMerge, ACopyOverTheOtherApisHasTheMergedValue) {
   Later(a_, {{"del", "k"}});
   Later(b_, {{"hset", "k", "b", "2"}});
   a_.MeetWith(&b_);
-  const Object shown = WithMergedSiblings(a_.object, a_.now, MetadataFormat::kLives);
+  const Object shown = WithMergedSiblings(a_.object, a_.now);
   ASSERT_EQ(shown.siblings.size(), 1u);
   KeyCopy imported{{3}, ApplyWrite({}, {}, {{3}, false, shown.siblings[0].content, a_.now}), a_.now};
   EXPECT_EQ(imported.Do({{"hkeys", "k"}}), "*1\r\n$1\r\nb\r\n");
@@ -234,7 +233,7 @@ TEST_F(RedisMerge, AnImportedCopyOutlivesAnEarlierExpiry) {
   Content copy = a_.object.siblings[0].content;
   a_.Do({{"pexpire", "k", "5"}});
   b_.now = a_.now + kOneSecond;
-  StampCopy({}, {b_.now, b_.actor}, MetadataFormat::kLives, &copy);
+  StampCopy({}, {b_.now, b_.actor}, &copy);
   b_.object = ApplyWrite({}, {}, {b_.actor, false, copy, b_.now});
   EXPECT_EQ(MergedNames(), "a");
 }
@@ -247,7 +246,7 @@ TEST_F(RedisMerge, AnImportOfAnAbsentKeyKeepsWhatClientsWriteMeanwhile) {
   b_.now = a_.now + kOneSecond;
   EXPECT_EQ(TimeOfCopy(a_.object, {}, b_.now, 5 * kOneSecond), std::nullopt);
   const WallMicros time = TimeOfCopy({}, {}, b_.now, 5 * kOneSecond).value_or(b_.now);
-  StampCopy({}, {time, b_.actor}, MetadataFormat::kLives, &copy);
+  StampCopy({}, {time, b_.actor}, &copy);
   b_.object = ApplyWrite({}, {}, {b_.actor, false, copy, b_.now});
   EXPECT_EQ(MergedNames(), "ab");
 }
@@ -257,15 +256,14 @@ TEST_F(RedisMerge, ARestoreKeepsWhatClientsWriteMeanwhileAndOutlivesEarlierDelet
   const Object backed_up = a_.object;
   a_.Do({{"del", "k"}});
   RestoreTerms terms{{9}, a_.now + kOneSecond, a_.now + kOneSecond};
-  const RestoredObject restored = RestoreKey({}, backed_up, terms, MetadataFormat::kLives, /*now=*/0);
+  const RestoredObject restored = RestoreKey({}, backed_up, terms, /*now=*/0);
   ASSERT_EQ(restored.outcome, RestoreOutcome::kRestored);
   b_.now = terms.timestamp + 2;
   b_.Do({{"sadd", "k", "b"}});
   b_.object = Join(b_.object, restored.object);
   EXPECT_EQ(MergedNames(), "ab");
   terms.actor = {10};
-  EXPECT_EQ(RestoreKey(restored.object, backed_up, terms, MetadataFormat::kLives, /*now=*/0).outcome,
-            RestoreOutcome::kKept);
+  EXPECT_EQ(RestoreKey(restored.object, backed_up, terms, /*now=*/0).outcome, RestoreOutcome::kKept);
 }
 
 TEST_F(RedisMerge, ARestoredStringOutlivesEarlierWritesThatItHasNotSeenAndKeepsItsContentType) {
@@ -276,7 +274,7 @@ TEST_F(RedisMerge, ARestoredStringOutlivesEarlierWritesThatItHasNotSeenAndKeepsI
     backed_up.siblings[0].content.content_type = "text/html";
     unseen.Do({mistake});
     const RestoreTerms terms{{9}, unseen.now + kOneSecond, unseen.now + kOneSecond};
-    const Object restored = RestoreKey({}, backed_up, terms, MetadataFormat::kLives, /*now=*/0).object;
+    const Object restored = RestoreKey({}, backed_up, terms, /*now=*/0).object;
     EXPECT_EQ(restored.siblings.at(0).content.content_type, "text/html");
     EXPECT_EQ(KeyState(Join(restored, unseen.object), terms.wall_us).value(), "right") << mistake[0];
   }
@@ -286,13 +284,12 @@ TEST_F(RedisMerge, ARestoreTakesAnExpiredKeyForDeleted) {
   a_.Do({{"set", "k", "backed up"}});
   b_.Do({{"set", "k", "expired", "px", "5"}});
   RestoreTerms terms{{9}, b_.now + kOneSecond, b_.now + kOneSecond};
-  EXPECT_EQ(RestoreKey(b_.object, a_.object, terms, MetadataFormat::kLives, /*now=*/0).outcome,
-            RestoreOutcome::kRestored);
-  EXPECT_EQ(RestoreKey({}, b_.object, terms, MetadataFormat::kLives, /*now=*/0).outcome, RestoreOutcome::kExpired);
+  EXPECT_EQ(RestoreKey(b_.object, a_.object, terms, /*now=*/0).outcome, RestoreOutcome::kRestored);
+  EXPECT_EQ(RestoreKey({}, b_.object, terms, /*now=*/0).outcome, RestoreOutcome::kExpired);
   // While a member is down, a restore counts as begun earlier.
   const WallMicros now = std::exchange(terms.wall_us, 1);
   terms.replace = true;
-  EXPECT_EQ(RestoreKey(a_.object, b_.object, terms, MetadataFormat::kLives, now).outcome, RestoreOutcome::kExpired);
+  EXPECT_EQ(RestoreKey(a_.object, b_.object, terms, now).outcome, RestoreOutcome::kExpired);
 }
 
 // ---- The first format
@@ -307,12 +304,11 @@ TEST_F(RedisMerge, TheFirstFormatHasNoTombstonesWithContent) {
   }
 }
 
-TEST_F(RedisMerge, AStringOfTheFirstFormatCanBeWrittenBackOnceTheClusterHasTheSecond) {
+TEST_F(RedisMerge, AStringOfTheFirstFormatCanBeWrittenBack) {
   a_.format = MetadataFormat::kFirst;
   for (const Command& write : {Command{"set", "k", "5", "ex", "9"}, {"incr", "k"}}) {
     a_.Do({write});
-    EXPECT_EQ(EncodeObject(WithMergedSiblings(a_.object, a_.now, MetadataFormat::kFirst)), EncodeObject(a_.object));
-    const Object shown = WithMergedSiblings(a_.object, a_.now, MetadataFormat::kLives);
+    const Object shown = WithMergedSiblings(a_.object, a_.now);
     EXPECT_TRUE(IsStringWrittenBack(shown.siblings[0].content));
     EXPECT_TRUE(KeyState(shown, a_.now).ShowsTheSameAs({a_.object, a_.now}));
   }

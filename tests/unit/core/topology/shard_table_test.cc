@@ -33,7 +33,6 @@ TEST(ShardTable, GivesEachShardTheSameNumberOfPartitionsToLead) {
 TEST(ShardTable, AnyBytesOfAPeerNameAShardThatExists) {
   EXPECT_EQ(ShardIn("", 7, 4), 3u);
   EXPECT_EQ(ShardIn("\xfe", 0, 4), 2u);
-  EXPECT_EQ(ShardIn(ShardsByRemainder(16, 3), 14, 3), 2u);
 }
 
 }  // namespace

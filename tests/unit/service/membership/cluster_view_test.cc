@@ -6,6 +6,8 @@
 #include <memory>
 #include <string>
 
+#include "node/protocol/protocol_versions.h"
+
 namespace dynamo {
 namespace {
 
@@ -59,50 +61,23 @@ TEST_F(CheckMembersSpeakTest, NamesOlderAndUnknownMembers) {
   EXPECT_FALSE(CheckMembersSupport(view_, 2, "Redis commands", UnknownRelease::kIgnored).has_value());
 }
 
-TEST_F(CheckMembersSpeakTest, RefusesANewcomerOfAnOlderRelease) {
-  ASSERT_TRUE(Check().has_value());
+TEST_F(CheckMembersSpeakTest, RefusesANewcomerThatIsTooOldAndNamesTheStep) {
   Member newcomer;
   newcomer.id = NodeId{4};
   newcomer.name = "newcomer";
-  const Status checked = CheckSupport(view_, {newcomer}, 2, "allow_mult");
+  SetRelease(4, kProtocolVersions.oldest - 1, "0.2.0");
+  const Status checked = CheckMayJoin(view_, {newcomer});
   ASSERT_FALSE(checked.has_value());
-  EXPECT_THAT(checked.error().message, HasSubstr("newcomer (release 1.4)"));
+  EXPECT_EQ(checked.error().code, Errc::kConflict);
+  EXPECT_THAT(checked.error().message, AllOf(HasSubstr("newcomer runs release 0.2.0"), HasSubstr(kUpgradeStep)));
+  SetRelease(4, kProtocolVersions.oldest, "0.3.0");
+  EXPECT_TRUE(CheckMayJoin(view_, {newcomer}).has_value());
 }
 
 TEST_F(CheckMembersSpeakTest, IgnoresRemovedMembers) {
   SetRelease(2, 1, "1.3");
   topology_.members[1].state = MemberState::kLeft;
   EXPECT_TRUE(Check().has_value());
-}
-
-TEST_F(CheckMembersSpeakTest, AllMembersMustReadTheFirstDataType) {
-  SetRelease(2, 1, "1.3");
-  ASSERT_FALSE(Check().has_value());
-  Topology next = topology_;
-  next.types["carts"] = {};
-  EXPECT_TRUE(CheckMembersCanRead(view_, next).has_value());
-  next.types["carts"].datatype = CrdtType::kSet;
-  const Status checked = CheckMembersCanRead(view_, next);
-  ASSERT_FALSE(checked.has_value());
-  EXPECT_EQ(checked.error().code, Errc::kConflict);
-  EXPECT_THAT(checked.error().message, AllOf(HasSubstr("counters or sets"), HasSubstr("node-2 (release 1.3)")));
-  SetRelease(2, 2, "1.4");
-  EXPECT_TRUE(CheckMembersCanRead(view_, next).has_value());
-}
-
-TEST_F(CheckMembersSpeakTest, NewMembersMustReadDataTypes) {
-  topology_.types["carts"].datatype = CrdtType::kSet;
-  ASSERT_TRUE(Check().has_value());
-  Topology next = topology_;
-  next.members.push_back(next.members.back());
-  next.members.back().id = NodeId{4};
-  next.members.back().name = "node-4";
-  const Status checked = CheckMembersCanRead(view_, next);
-  ASSERT_FALSE(checked.has_value());
-  EXPECT_THAT(checked.error().message, HasSubstr("upgrade first: node-4 (release 1.4)"));
-  SetRelease(4, 2, "1.4");
-  SetRelease(2, 1, "1.3");
-  EXPECT_TRUE(CheckMembersCanRead(view_, next).has_value()) << "a member that went back must not block others";
 }
 
 }  // namespace

@@ -123,7 +123,7 @@ TEST(BucketTable, FutureTimestampAffectsOnlyItsBucket) {
   EXPECT_EQ(ahead.Properties("future").w, QuorumValue::Number(3));
 }
 
-TEST(BucketTable, KeepsTheFormatOfOlderReleasesUntilAllowMultIsSet) {
+TEST(BucketTable, KeepsTheFirstFormatUntilAllowMultIsSet) {
   Node a(1), b(2);
   ASSERT_TRUE(a.Set("b", SetW(1)).has_value());
   EXPECT_EQ(a.table.Encode()[0], 1);
