@@ -152,8 +152,9 @@ TEST(Backup, EndsAlthoughARequestOrItsAnswerIsLost) {
   }
 }
 
-TEST(Backup, WaitsForAnOwnerThatWorksForMinutes) {
+void ExpectToWaitForASlowOwner(uint32_t protocol_version) {
   SimClusterConfig config;
+  config.protocol_version = protocol_version;
   config.n_val = 1;
   config.service.backup_bytes_per_second = 100;
   TestCluster cluster(config);
@@ -164,6 +165,10 @@ TEST(Backup, WaitsForAnOwnerThatWorksForMinutes) {
   EXPECT_THAT(made.gaps, IsEmpty());
   EXPECT_EQ(made.objects, 1u);
 }
+
+TEST(Backup, WaitsForAnOwnerThatWorksForMinutes) { ExpectToWaitForASlowOwner(kProtocolVersions.newest); }
+
+TEST(Backup, WaitsForASlowOwnerOfThePreviousRelease) { ExpectToWaitForASlowOwner(kProtocolVersions.oldest); }
 
 TEST(Backup, PrefersAFullOwnerThatHasAllWritesToOneThatHasMissedSome) {
   TestCluster cluster;
