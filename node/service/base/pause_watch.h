@@ -20,8 +20,11 @@ class PauseWatch {
   // Both outlive this.
   PauseWatch(Scope* scope, Clock* clock) : scope_(scope), clock_(clock) {}
 
+  // Only later pauses are noticed. A repetition has no effect.
+  void Begin();
+
   // When the last pause has ended, also if the shard has run nothing else since; TimePoint::min() if there was none.
-  // The watch begins with the first call. Of pauses that follow each other closely only the first counts, so that what
+  // Of pauses that follow each other closely only the first counts, so that what
   // waits for a time without one does not wait for ever.
   TimePoint LastEnd(TimePoint now);
 

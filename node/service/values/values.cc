@@ -1,8 +1,15 @@
 #include "node/service/values/values.h"
 
 #include "node/core/crdt/crdt_codec.h"
+#include "node/core/redis/key_name.h"
 
 namespace dynamo {
+
+void Values::OnView() {
+  // The first Redis command of a shard may already have waited through a pause.
+  if (shard_->topology().types.contains(std::string(redis::kBucketType))) shard_->pauses.Begin();
+  tables_.OnView();
+}
 
 Result<RestoreDecision> Values::DecideRestore(const KeyPtr& key, const Bytes& there, const Bytes& backed_up,
                                               const BucketProperties& properties, const RestoreTerms& terms) const {

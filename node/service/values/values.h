@@ -19,7 +19,7 @@ class Values {
         expirer_(shard, &redis_, &tables_, reaper) {}
 
   // These need a topology. Run ends with the shard's scope.
-  void OnView() { tables_.OnView(); }
+  void OnView();
   void Start() { expirer_.Start(); }
 
   auto Serve(KeyPtr key, GetRequest get, Origin origin) { return objects_.Get(std::move(key), std::move(get), origin); }

@@ -13,6 +13,8 @@ using namespace std::chrono_literals;
 
 class PauseWatchTest : public ::testing::Test {
  protected:
+  PauseWatchTest() { watch_.Begin(); }
+
   // No timer fires meanwhile.
   TimePoint LastEndAfter(Duration time) { return watch_.LastEnd(now_ += time); }
 
@@ -25,6 +27,11 @@ TEST_F(PauseWatchTest, AnIdleShardIsNotPaused) {
   EXPECT_EQ(LastEndAfter(0s), TimePoint::min());
   cluster_.RunFor(5s);
   EXPECT_EQ(LastEndAfter(5s), TimePoint::min());
+}
+
+TEST_F(PauseWatchTest, NoticesAPauseBeforeTheFirstQuestion) {
+  const TimePoint end = LastEndAfter(2s);
+  EXPECT_EQ(end, now_);
 }
 
 TEST_F(PauseWatchTest, OnlyTheFirstOfPausesThatFollowEachOtherCloselyCounts) {

@@ -66,8 +66,6 @@ TEST(RedisPause, ACommandReadsAgainIfItsNodeWasPausedSinceItsRead) {
 // The second owner has not yet heard that the first one goes on, which finds an increment in its socket.
 int NumbersGivenTwiceAfterAPause(std::string_view bug) {
   PausedOwner cluster(bug);
-  // A shard watches for pauses from its first command on.
-  cluster.NumberOf(cluster.BeginIncrement(0));
   int twice = 0;
   for (Duration resumed{0}; resumed < kWay; resumed += kStep) {
     cluster.Pause();
