@@ -169,7 +169,7 @@ TEST(RedisKeyAddedTo, KeepsTheFieldsOfHashesInTheFirstFormat) {
     return value;
   };
   const WallMicros now = 2 * redis::KeyCopy::kStart;
-  const auto fields_written = [now](const redis::KeyState& key) {
+  const auto fields_written = [](const redis::KeyState& key) {
     return RedisKeyOf({ValueOfRedisKey(key)}, now).field_count();
   };
   EXPECT_EQ(fields_written(AddedTo({hash_with(1, "a")}, {hash_with(2, "b")}, now)), 2u);
