@@ -9,6 +9,11 @@ function(dynamo_script_test name layer script)
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}" "${PROJECT_BINARY_DIR}/bin" ${ARGN})
 endfunction()
 
+add_library(dynamo_test_paths STATIC lib/paths.cc)
+target_include_directories(dynamo_test_paths PUBLIC "${PROJECT_SOURCE_DIR}")
+target_compile_definitions(dynamo_test_paths PRIVATE
+  DYNAMO_SOURCE_TREE="${PROJECT_SOURCE_DIR}" DYNAMO_BUILD_TREE="${PROJECT_BINARY_DIR}")
+
 foreach(directory IN ITEMS lib/kube lib/s3 lib/tls unit contract cluster)
   add_subdirectory(${directory})
 endforeach()

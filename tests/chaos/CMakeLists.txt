@@ -6,7 +6,6 @@ dynamo_layer(chaos EXCLUDE "_test\\.cc$" "/(main|packets|skewed_clock)\\.cc$"
 file(GLOB chaos_test_sources CONFIGURE_DEPENDS "*_test.cc")
 add_executable(chaos_test ${chaos_test_sources})
 target_link_libraries(chaos_test PRIVATE dynamo_chaos GTest::gtest_main)
-target_compile_definitions(chaos_test PRIVATE DYNAMO_CLOCK_LIBRARY="$<TARGET_FILE:skewed-clock>")
 add_dependencies(chaos_test skewed-clock)
 dynamo_register_tests(chaos_test unit)
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/chaos/command.h"
+#include "tests/lib/paths.h"
 #include "tests/lib/temporary_directory.h"
 
 namespace dynamo::chaos {
@@ -14,12 +15,12 @@ class ClocksTest : public testing::Test {
 };
 
 TEST_F(ClocksTest, MovesTheWallClockButNotTheSteadyClock) {
-  const Status tried = Clocks(DYNAMO_CLOCK_LIBRARY, directory_.path()).Try();
+  const Status tried = Clocks(InBuildTree("bin/libskewed-clock.so"), directory_.path()).Try();
   EXPECT_TRUE(tried.has_value()) << tried.error().message;
 }
 
 TEST_F(ClocksTest, MovesTheClockOfARunningProgram) {
-  Clocks clocks(DYNAMO_CLOCK_LIBRARY, directory_.path());
+  Clocks clocks(InBuildTree("bin/libskewed-clock.so"), directory_.path());
   ASSERT_TRUE(clocks.Step(1, 0).has_value());
   const auto environment = clocks.EnvironmentOf(1);
   // The program moves its own clock ahead by a million seconds.

@@ -1,14 +1,12 @@
 # Tests with real processes, checked by the same oracle as the simulator. The harness runs nodes and clients: here on
 # the loopback interface, in tests/chaos in network namespaces.
 dynamo_layer(cluster_harness EXCLUDE "(_test|/other_release|/load_main)\\.cc$"
-  USES dynamo_oracle dynamo_ctl dynamo_base GTest::gtest PkgConfig::HTTPLIB)
+  USES dynamo_oracle dynamo_ctl dynamo_base dynamo_test_paths GTest::gtest PkgConfig::HTTPLIB)
 
 file(GLOB cluster_test_sources CONFIGURE_DEPENDS "*_test.cc")
 list(FILTER cluster_test_sources EXCLUDE REGEX "/kill_test\\.cc$")
 add_executable(cluster_test ${cluster_test_sources})
 target_link_libraries(cluster_test PRIVATE dynamo_cluster_harness dynamo_protocol dynamo_users dynamo_test_tls GTest::gtest_main GTest::gmock)
-target_compile_definitions(dynamo_cluster_harness PUBLIC DYNAMO_NODE_BINARY="$<TARGET_FILE:dynamo-node>")
-target_compile_definitions(cluster_test PRIVATE DYNAMO_OPERATIONS_PAGE="${PROJECT_SOURCE_DIR}/docs/operations.md")
 add_dependencies(cluster_test dynamo-node)
 
 # Nodes with the protocol versions of other releases.
@@ -32,8 +30,6 @@ math(EXPR too_new "${next} + 1")
 other_release(dynamo-node-old 1 ${too_old})
 other_release(dynamo-node-next ${oldest} ${next})
 other_release(dynamo-node-far ${too_new} ${too_new})
-target_compile_definitions(cluster_test PRIVATE DYNAMO_OLD_NODE_BINARY="$<TARGET_FILE:dynamo-node-old>"
-  DYNAMO_NEXT_NODE_BINARY="$<TARGET_FILE:dynamo-node-next>" DYNAMO_FAR_NODE_BINARY="$<TARGET_FILE:dynamo-node-far>")
 # Also a smoke test, and therefore a separate program.
 add_executable(kill_test kill_test.cc)
 target_link_libraries(kill_test PRIVATE dynamo_cluster_harness GTest::gtest_main)

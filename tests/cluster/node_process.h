@@ -10,13 +10,15 @@
 #include <utility>
 #include <vector>
 
+#include "tests/lib/paths.h"
+
 namespace dynamo::cluster {
 
 struct NodeSettings {
   std::string directory;  // Contains the data directory and the log.
   std::string address;    // The listen address; the ports are the default ones.
   std::vector<std::string> arguments = {};
-  std::string binary = DYNAMO_NODE_BINARY;
+  std::string binary = InBuildTree("bin/dynamo-node");
   std::string network_namespace = {};         // A name for `ip netns`; empty: that of the test.
   std::vector<std::string> environment = {};  // NAME=VALUE, in addition to that of the test.
   uint64_t files_max = 0;                     // Limit of open files; 0: that of the test.

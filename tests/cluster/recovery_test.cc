@@ -18,6 +18,7 @@
 #include "common/admin/client.h"
 #include "common/admin/ranges.h"
 #include "tests/cluster/real_cluster.h"
+#include "tests/lib/paths.h"
 #include "tools/dynamoctl/commands.h"
 
 namespace dynamo::cluster {
@@ -138,7 +139,7 @@ class Recovery : public testing::Test {
     variables_["$PARTITIONS"] = admin::FormatRanges(waiting.waits.at(0).partitions);
   }
   void RunThePage() {
-    const std::vector<std::string> commands = CommandsOf(DYNAMO_OPERATIONS_PAGE, kSection);
+    const std::vector<std::string> commands = CommandsOf(InSourceTree("docs/operations.md"), kSection);
     ASSERT_FALSE(commands.empty());
     for (const std::string& command : commands) {
       if (command.find("$PARTITIONS") != std::string::npos) ASSERT_NO_FATAL_FAILURE(ReadWhatWaits());

@@ -14,6 +14,7 @@
 #include "node/protocol/protocol_versions.h"
 #include "tests/cluster/load.h"
 #include "tests/cluster/real_cluster.h"
+#include "tests/lib/paths.h"
 
 namespace dynamo::cluster {
 namespace {
@@ -67,7 +68,7 @@ TEST_F(UpgradeTest, NodesOfTwoReleasesWorkTogether) {
   const int newest = kProtocolVersions.newest, next = newest + 1;
   BeginLoad(cluster_.http());
   for (size_t i = 0; i < cluster_.size(); ++i) {
-    ASSERT_NO_FATAL_FAILURE(RestartWith(i, DYNAMO_NEXT_NODE_BINARY));
+    ASSERT_NO_FATAL_FAILURE(RestartWith(i, InBuildTree("tests/cluster/dynamo-node-next")));
     ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.IsWhole(); }));
     std::cout << fmt::format("{} of 4 nodes support version {}\n", i + 1, next);
     // No other node supports that version yet when the first one is upgraded.
@@ -75,7 +76,7 @@ TEST_F(UpgradeTest, NodesOfTwoReleasesWorkTogether) {
   }
   EXPECT_GT(ConnectionsAccepted(cluster_.node(0), next), 0u);
   EXPECT_EQ(ConnectionsAccepted(cluster_.node(3), newest), 0u);
-  ASSERT_NO_FATAL_FAILURE(RestartWith(1, DYNAMO_NODE_BINARY));
+  ASSERT_NO_FATAL_FAILURE(RestartWith(1, InBuildTree("bin/dynamo-node")));
   ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.IsWhole(); }));
   EXPECT_GT(ConnectionsAccepted(cluster_.node(3), newest), 0u);
   EXPECT_EQ(ConnectionsAccepted(cluster_.node(1), next), 0u);
@@ -87,13 +88,13 @@ TEST_F(UpgradeTest, RejectsANodeWithAnIncompatibleRelease) {
   std::vector<std::string> others = cluster_.http();
   others.erase(others.begin() + 2);
   BeginLoad(std::move(others));
-  ASSERT_NO_FATAL_FAILURE(RestartWith(2, DYNAMO_FAR_NODE_BINARY));
+  ASSERT_NO_FATAL_FAILURE(RestartWith(2, InBuildTree("tests/cluster/dynamo-node-far")));
   const std::string own = fmt::format("{} to {}", kProtocolVersions.oldest, kProtocolVersions.newest);
   const std::string far = fmt::format("{0} to {0}", kProtocolVersions.newest + 2);
   EXPECT_TRUE(Logs(cluster_.node(0), fmt::format("the peer supports protocol versions {}, this node {}", far, own)));
   EXPECT_TRUE(Logs(cluster_.node(2), fmt::format("the peer supports protocol versions {}, this node {}", own, far)));
   EXPECT_FALSE(cluster_.IsWhole());
-  ASSERT_NO_FATAL_FAILURE(RestartWith(2, DYNAMO_NODE_BINARY));
+  ASSERT_NO_FATAL_FAILURE(RestartWith(2, InBuildTree("bin/dynamo-node")));
   ASSERT_TRUE(Eventually(seconds(60), [&] { return cluster_.IsWhole(); }));
   load_->Stop();
   EXPECT_EQ(load_->counts().puts_failed, 0u);
@@ -103,7 +104,7 @@ TEST_F(UpgradeTest, RejectsANodeWithAnIncompatibleRelease) {
 TEST_F(UpgradeTest, RefusesAMemberThatIsTooOldAndNamesTheStep) {
   NodeProcess& old = cluster_.node(2);
   ASSERT_EQ(old.Terminate(), 0);
-  old.set_binary(DYNAMO_OLD_NODE_BINARY);
+  old.set_binary(InBuildTree("tests/cluster/dynamo-node-old"));
   old.Start();
   EXPECT_TRUE(Logs(cluster_.node(0), kStep));
   EXPECT_FALSE(cluster_.IsWhole());
@@ -112,7 +113,7 @@ TEST_F(UpgradeTest, RefusesAMemberThatIsTooOldAndNamesTheStep) {
 TEST(NodeThatIsTooOld, IsNeitherCreatedWithNorJoinedAndTheErrorsNameTheStep) {
   RealCluster nodes(24, 2);
   NodeProcess& old = nodes.node(1);
-  old.set_binary(DYNAMO_OLD_NODE_BINARY);
+  old.set_binary(InBuildTree("tests/cluster/dynamo-node-old"));
   nodes.StartAll();
   admin::Client client(nodes.node(0).admin(), seconds(20));
   admin::CreateOperation create;
@@ -136,7 +137,7 @@ TEST(NodeThatIsTooOld, IsNeitherCreatedWithNorJoinedAndTheErrorsNameTheStep) {
 TEST(NodeThatIsTooOld, IsNamedInTheLogOfANodeThatOnlyCallsIt) {
   RealCluster nodes(24, 2);
   NodeProcess& old = nodes.node(1);
-  old.set_binary(DYNAMO_OLD_NODE_BINARY);
+  old.set_binary(InBuildTree("tests/cluster/dynamo-node-old"));
   old.set_arguments({});
   nodes.StartAll();
   EXPECT_TRUE(Logs(nodes.node(0), "peer_connection_refused address=" + old.peer()));

@@ -1,3 +1,2 @@
-dynamo_test(node_test USES dynamo_node rapidcheck_gtest rapidcheck LABELS unit)
-target_compile_definitions(node_test PRIVATE DYNAMO_NODE_PROGRAM="$<TARGET_FILE:dynamo-node>" DYNAMO_TREE="${PROJECT_SOURCE_DIR}")
+dynamo_test(node_test USES dynamo_node rapidcheck_gtest rapidcheck dynamo_test_paths LABELS unit)
 add_dependencies(node_test dynamo-node)

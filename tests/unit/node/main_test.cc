@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/lib/paths.h"
+
 namespace dynamo {
 namespace {
 
@@ -57,7 +59,7 @@ class Program {
   [[noreturn]] static void Become(std::vector<std::string> arguments, int output) {
     dup2(output, STDOUT_FILENO);
     dup2(output, STDERR_FILENO);
-    arguments.insert(arguments.begin(), DYNAMO_NODE_PROGRAM);
+    arguments.insert(arguments.begin(), InBuildTree("bin/dynamo-node"));
     std::vector<char*> raw;
     for (std::string& argument : arguments) raw.push_back(argument.data());
     raw.push_back(nullptr);

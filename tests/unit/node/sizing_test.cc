@@ -9,6 +9,7 @@
 
 #include "common/base/small_file.h"
 #include "node/adapter/host/machine.h"
+#include "tests/lib/paths.h"
 
 namespace dynamo {
 namespace {
@@ -70,7 +71,7 @@ TEST(Sizing, TheManualHasTheTable) {
   add_row("| The fields of an HTTP header |", [](const Sizing& of) { return of.header_fields_max; });
   add_row("| Unfinished handshakes at the peer port, and at the site port |",
           [](const Sizing& of) { return of.handshakes_max; });
-  const Result<std::string> page = ReadSmallFile(DYNAMO_TREE "/docs/reference/memory.md");
+  const Result<std::string> page = ReadSmallFile(InSourceTree("docs/reference/memory.md"));
   ASSERT_TRUE(page);
   EXPECT_NE(page->find(table), std::string::npos) << "docs/reference/memory.md must have:\n" << table;
 }

@@ -14,6 +14,7 @@
 #include "common/base/rng.h"
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
+#include "tests/lib/paths.h"
 
 namespace dynamo {
 namespace {
@@ -511,7 +512,7 @@ void ExpectExample(const BackupContents& files) {
 TEST(BackupFormat, IsWhatThisReleaseWrites) { ExpectExample(ExampleBackup()); }
 
 TEST(BackupFormat, Version1CanBeRead) {
-  const std::filesystem::path directory = DYNAMO_BACKUP_V1;
+  const std::filesystem::path directory = InSourceTree("tests/unit/protocol/backup_v1");
   BackupContents files;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
     if (!entry.is_regular_file()) continue;

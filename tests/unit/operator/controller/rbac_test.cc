@@ -9,6 +9,7 @@
 #include <set>
 #include <sstream>
 
+#include "tests/lib/paths.h"
 #include "tests/lib/test_form.h"
 #include "tests/unit/operator/world.h"
 
@@ -34,7 +35,7 @@ std::set<std::string> PreferenceListOf(const std::string& text) {
 
 // Rules of the operator's roles, except for the Lease of the leader election.
 std::vector<Rule> RulesOfTheManifest() {
-  std::ifstream file(DYNAMO_TREE "/charts/dynamo-operator/rbac/roles.yaml");
+  std::ifstream file(InSourceTree("charts/dynamo-operator/rbac/roles.yaml"));
   std::stringstream text;
   text << file.rdbuf();
   const std::string all = text.str();

@@ -15,6 +15,7 @@
 #include "operator/cluster/objects/refused_field.h"
 #include "operator/cluster/objects/template_hash.h"
 #include "operator/controller/node_access.h"
+#include "tests/lib/paths.h"
 #include "tests/unit/operator/spec_of.h"
 #include "tests/unit/operator/world.h"
 
@@ -491,7 +492,7 @@ TEST(Objects, HaveExtraNamesAndAnnotationsOfTheAccount) {
 
 // Otherwise an upgrade of the operator would restart the nodes of clusters with such a spec.
 TEST(TemplateHash, OfReleasedSpecsStays) {
-  std::ifstream file(DYNAMO_TREE "/tests/unit/operator/released_templates.json");
+  std::ifstream file(InSourceTree("tests/unit/operator/released_templates.json"));
   std::stringstream text;
   text << file.rdbuf();
   const json::array released = json::parse(text.str()).get_array();
