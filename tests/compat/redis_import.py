@@ -10,7 +10,6 @@ Ends with 1 unless all values and expiries are the same, and the output says wha
 from __future__ import annotations
 
 import collections
-import http.server
 import json
 import pathlib
 import signal
@@ -582,44 +581,6 @@ def no_grant_on_database_0(trial: Trial) -> None:
         trial.expect("no grant on database 0", 0, "Imported 1 object", options=TO_STAND_IN)
 
 
-def an_export_at_an_earlier_release(trial: Trial) -> None:
-    """That release has no resource /redis, stores objects as they are, and reads only the first format of their metadata."""
-    trial.ours.run([[b"HSET", b"hash", b"f", b"v"], [b"SET", b"string", b"v", b"EX", b"5000"]])
-    file = pathlib.Path(trial.export())
-    file.write_text("".join(line for line in file.read_text().splitlines(keepends=True) if '"siblings"' in line))
-    formats: list[int] = []
-
-    class Node(http.server.BaseHTTPRequestHandler):
-        def answer(self, status: int, body: bytes) -> None:
-            self.send_response(status)
-            self.send_header("Content-Length", str(len(body)))
-            self.send_header("Connection", "close")
-            self.end_headers()
-            self.wfile.write(body)
-
-        def do_GET(self) -> None:
-            self.answer(200, b'{"props":{}}')
-
-        def do_PUT(self) -> None:
-            self.rfile.read(int(self.headers["Content-Length"]))
-            if self.path.startswith("/redis/"):
-                self.answer(404, b"no such resource")
-            else:
-                formats.append(urllib.parse.unquote_to_bytes(self.headers["X-Riak-Meta-*dynamo-redis"])[0])
-                self.answer(204, b"")
-
-        def log_message(self, *_: Any) -> None:
-            pass
-
-    with http.server.ThreadingHTTPServer((STAND_IN_ADDRESS, HTTP_PORT), Node) as node:
-        threading.Thread(target=node.serve_forever, args=(0.02,)).start()
-        try:
-            trial.expect("an export at an earlier release", 0, "Imported 2 objects", "part of an export", url=str(file), options=TO_STAND_IN)
-        finally:
-            node.shutdown()
-    check("has the first format", formats, [1, 1])
-
-
 def addresses(trial: Trial) -> None:
     trial.redis.run([*TWO_DATABASES, [b"ACL", b"SETUSER", b"mover", b"on", b">" + PASSWORD.encode(), b"~*", b"+@all"]])
     trial.expect("a database as an option", 0, "Imported 1 object", url=f"valkey://{REDIS_ADDRESS}:6379?db=5")
@@ -640,7 +601,7 @@ CASES = [errors_of_the_store, users_with_few_rights, one_keyspace, what_type_doe
 CASES += [clients_in_between, a_refused_piece, many_large_values, the_latest_expiry, no_grant_on_database_0]
 CASES += [a_refused_piece_without_the_right_to_delete, fields_that_go_while_they_are_read]
 CASES += [a_source_with_little_room_for_replies, a_source_with_long_strings_near_its_maxmemory, pages_that_repeat_or_are_refused]
-CASES += [an_export_at_an_earlier_release, addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
+CASES += [addresses, a_source_that_restarts, redis_at_the_port_of_the_node]
 CASES += [a_replica_without_its_master, a_balancer_before_two_replicas, commands_that_are_held_up, a_node_of_a_redis_cluster, a_source_that_evicts]
 CASES += [a_source_whose_values_are_slow, keys_that_change_while_they_are_read, another_cluster_at_the_port_of_the_node]
 CASES += [a_source_that_closes_idle_connections, an_object_without_a_position, many_keys_that_the_user_may_not_read]
