@@ -81,7 +81,6 @@ class Injector:
         self.nodes: list[str] = []
         self.steps: list[Step] = []
         self.begun, self.healed = threading.Event(), threading.Event()
-        self._changed = threading.Condition()
         self._reader = threading.Thread(target=self._read, args=(process,), daemon=True)
         self._reader.start()
 
@@ -95,21 +94,8 @@ class Injector:
                 self.begun.set()
             elif line.startswith("clients end"):
                 self.healed.set()
-            self._notify()
         self.begun.set()
         self.healed.set()
-        self._notify()
-
-    def _notify(self) -> None:
-        with self._changed:
-            self._changed.notify_all()
-
-    def await_next_fault(self) -> bool:
-        """False if the cluster has healed instead."""
-        with self._changed:
-            seen = len(self.steps)
-            self._changed.wait_for(lambda: self.healed.is_set() or any(step.begins for step in self.steps[seen:]))
-        return not self.healed.is_set()
 
     def check_faults(self) -> None:
         kinds = {step.kind for step in self.steps}
@@ -191,10 +177,10 @@ class Administrator:
     def await_log(self, goal: str, reached: Callable[[Json], bool]) -> Json:
         return next(log for _ in self._attempts(goal) if (log := self._ctl("backup", "log")) and reached(log))
 
-    def _try_backup(self, name: str) -> Backup | None:
+    def _try_backup(self, name: str, seconds: float = PATIENCE_SECONDS) -> Backup | None:
         """None if the backup fails or is partial."""
         began = time.time()
-        if not (made := self._ctl("backup", "create", URL, "--id", name, seconds=PATIENCE_SECONDS)):
+        if not (made := self._ctl("backup", "create", URL, "--id", name, seconds=seconds)):
             return None
         assert made.get("cutMs"), f"the complete backup {name} is no cut: {made}"
         print(f"backup {name} is complete after {time.time() - began:.0f} s", flush=True)
@@ -203,13 +189,13 @@ class Administrator:
     def back_up(self) -> Backup:
         return next(filter(None, (self._try_backup(f"calm-{attempt}") for attempt in self._attempts("no backup is complete"))))
 
-    def back_up_under_faults(self, injector: Injector) -> list[Backup]:
-        """Begins a backup with each fault, unless one is running. Returns the complete ones."""
+    def back_up_under_faults(self, injector: Injector, fault_seconds: float) -> list[Backup]:
+        """Begins one backup after the other while the faults last. The last one may end after them. Returns the complete ones."""
         complete: list[Backup] = []
         begun = 0
-        while len(complete) < BACKUPS_UNDER_FAULTS_MAX and injector.await_next_fault():
+        while len(complete) < BACKUPS_UNDER_FAULTS_MAX and not injector.healed.wait(1):
             begun += 1
-            if backup := self._try_backup(f"under-faults-{begun}"):
+            if backup := self._try_backup(f"under-faults-{begun}", fault_seconds + PATIENCE_SECONDS):
                 complete.append(backup)
         print(f"{len(complete)} of {begun} backups that began under faults are complete", flush=True)
         return complete
@@ -265,7 +251,7 @@ def run_bank(arguments: argparse.Namespace, injector: Injector, proxy: FailingPr
             earliest = administrator.await_log("the log gets no base", lambda log: log["current"])["window"][0]["earliestMs"] / 1000
             injector.begin_faults()
             threading.Thread(target=cause_outages, args=(proxy, arguments.seed, injector.healed), daemon=True).start()
-            backups += administrator.back_up_under_faults(injector)
+            backups += administrator.back_up_under_faults(injector, arguments.seconds)
             injector.healed.wait()
         finally:
             bank.ended.set()
