@@ -19,7 +19,13 @@ foreach(directory IN ITEMS lib/kube lib/s3 lib/tls unit contract cluster)
 endforeach()
 # Single-threaded tests have no data races.
 dynamo_soak(thread oracle sim)
-if(NOT DYNAMO_SANITIZE STREQUAL "thread")
+if(DYNAMO_SANITIZE STREQUAL "thread")
+  # The script does not read the nodes' exit codes, so a race has to end its node.
+  dynamo_program_test(global_tables tsan NEEDS dynamo-node dynamoctl
+    PROPERTIES RUN_SERIAL ON ENVIRONMENT_MODIFICATION "TSAN_OPTIONS=string_append: halt_on_error=1"
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/dynamodb_replicas.py" "${PROJECT_BINARY_DIR}/bin"
+      -k gets_the_items -k indexes_and_the_ttl -k deleted_from_either_side)
+else()
   add_subdirectory(fuzz)
 endif()
 if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
