@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/kube/kube_config.h"
+#include "node/api/admin/admin_gate.h"
 #include "node/api/http/http_server.h"
 #include "node/api/redis/redis_api.h"
 #include "node/api/riak/pb/pb_api.h"
@@ -53,22 +54,23 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
       std::bind_front(&DynamodbApi::Describe, &apis_.dynamodb),
       std::bind_front(&DynamodbApi::AnswerConsole, &apis_.dynamodb), admin.sites, admin.usage,
       [this](std::string_view reports) { return apis_.env.rate_limits->Answer(reports, apis_.env.clock->Now()); },
-      admin.addresses, admin.setup, admin.auth, apis_.env.recovery});
+      admin.addresses, admin.setup, admin.auth, apis_.env.recovery, admin.client_register});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   ApiLimits limits = apis_.env.limits;
   limits.object_bytes_max = limits.object_bytes_of_setting = kAdminBytesMax;
   limits.transfer_memory = admin.transfer_memory;
+  limits.client_register = nullptr;
+  limits.evicts_strangers = true;
   admin_connections_ = MakeConnections(
       &limiters->admin, limits, shard, executor, [this, admin, limits](std::shared_ptr<Connection> connection) {
+        const auto gate = std::make_shared<AdminGate>(connection, admin.auth, &apis_.env);
+        const auto clients = std::make_shared<HttpApi>(apis_.env);
         return ServeHttp(
             connection, limits,
-            [this, connection, auth = admin.auth, clients = std::make_shared<HttpApi>(apis_.env)](HttpRequest request) {
-              return admin_->AnswerOn(connection, auth, clients.get(), std::move(request));
+            [this, connection, clients](HttpRequest request) {
+              return admin_->AnswerOn(connection, clients.get(), std::move(request));
             },
-            admin.tls,
-            [connection, auth = admin.auth](const HttpRequest& head) {
-              return AdminApi::Authorize(connection, auth, head);
-            });
+            admin.tls, [gate](const HttpRequest& head) { return gate->Refuse(head); });
       });
 }
 

@@ -55,7 +55,7 @@ class ApiServers {
     AdminHandler* handler = nullptr;  // Set on shard 0 only, like `backups`.
     BackupHandler* backups = nullptr;
     TlsReloader* tls = nullptr;  // nullptr: plaintext only.
-    AdminAuth* auth = nullptr;   // nullptr: authentication is off.
+    AdminAuth* auth = nullptr;
     AdminApi::AskDisk disk = {};
     const StatisticsHistory* history = nullptr;
     uint32_t cores = 1;  // That the node may use.
@@ -64,6 +64,7 @@ class ApiServers {
     usage::NodeUsage* usage = nullptr;
     std::map<std::string, std::string> addresses = {};  // As in AdminApi::Sources.
     Checkup::Setup setup = {};
+    const ClientRegister* client_register = nullptr;
   };
   // `limiters` outlives this.
   ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* limiters, Admin admin);

@@ -1,6 +1,7 @@
 #include "node/config.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include "common/base/net.h"
 #include "common/base/text.h"
 #include "common/cli/generate_option.h"
+#include "common/users/secrets_folder.h"
 #include "node/adapter/host/kubernetes_seeds.h"
 #include "node/config_settings.h"
 #include "node/version.h"
@@ -21,9 +23,9 @@ namespace {
 constexpr char kConfigVariable[] = "DYNAMO_CONFIG";
 
 // Variables of dynamoctl and the operator, which may share an environment with a node.
-constexpr std::string_view kVariablesOfOthers[] = {"DYNAMO_ADMIN",    "DYNAMO_HTTP",       "DYNAMO_TLS_CA",
-                                                   "DYNAMO_TLS_CERT", "DYNAMO_TLS_KEY",    "DYNAMO_PASSWORD_FILE",
-                                                   "DYNAMO_USER",     "DYNAMO_NODE_IMAGE", "DYNAMO_OPERATOR_NAMESPACE"};
+constexpr std::string_view kVariablesOfOthers[] = {
+    "DYNAMO_ADMIN",         "DYNAMO_HTTP", "DYNAMO_TLS_CA",     "DYNAMO_TLS_CERT",           "DYNAMO_TLS_KEY",
+    "DYNAMO_PASSWORD_FILE", "DYNAMO_USER", "DYNAMO_NODE_IMAGE", "DYNAMO_OPERATOR_NAMESPACE", "DYNAMO_LOGIN"};
 
 struct CommandLine {
   GivenSettings settings;
@@ -166,13 +168,35 @@ Status AssignAll(const GivenSettings& source, const Invocation& invocation, Node
       auto path = ReadPath(value, invocation);
       if (!path) return Fail(Errc::kInvalidArgument, fmt::format("{}: {}", given.where, path.error().message));
       // An empty path would turn authentication off.
-      if (path->empty() && name.ends_with("-file")) {
+      if (path->empty() && (name.ends_with("-file") || name == "secrets")) {
         return Fail(Errc::kInvalidArgument,
-                    fmt::format("{}: is empty; expected a file; omit the setting if there is none", given.where));
+                    fmt::format("{}: is empty; expected a {}; omit the setting if there is none", given.where,
+                                name == "secrets" ? "folder" : "file"));
       }
       value = std::move(*path);
     }
     if (Status assigned = Assign(setting, given, config); !assigned) return assigned;
+  }
+  return {};
+}
+
+// Assigns what the setting `secrets` stands for, except the settings that were given themselves.
+Status AssignSecrets(const GivenSettings& given, NodeConfig& config) {
+  if (config.secrets.empty()) return {};
+  const std::string folder = config.secrets;
+  const char* const mode = config.closing ? "optional" : "required";
+  const std::pair<const char*, std::string> implied[] = {
+      {"tls-peer", mode},
+      {"tls-peer-folder", folder},
+      {"tls-client", mode},
+      {"tls-client-folder", folder},
+      {"tls-admin", "optional"},  // Health checks and Prometheus need no certificate authority.
+      {"tls-admin-folder", folder},
+      {"admin-token-file", fmt::format("{}/{}", folder, secrets_folder::kAdminToken)},
+      {"auth-users-file", fmt::format("{}/{}", folder, secrets_folder::kUsers)}};
+  for (const auto& [name, value] : implied) {
+    if (given.contains(name)) continue;
+    if (Status assigned = Assign(*FindSetting(name), {{value}, "secrets"}, config); !assigned) return assigned;
   }
   return {};
 }
@@ -264,11 +288,40 @@ Status CheckTls(const NodeConfig& config) {
 }
 
 Status CheckUsers(const NodeConfig& config) {
+  if (config.closing && config.auth_users_file.empty())
+    return Fail(Errc::kInvalidArgument, "closing requires secrets or auth-users-file, so that clients can log in");
   if (config.auth_users_file.empty() || config.auth_allow_plaintext) return {};
   if (config.tls_client.mode != TlsMode::kOff) return {};
   return Fail(Errc::kInvalidArgument,
               "auth-users-file requires tls-client to be optional or required, so that passwords are not sent in "
               "plaintext; to accept that risk, set auth-allow-plaintext to true");
+}
+
+// Users close the admin port, too, and the port for sites always needs certificates.
+Status CheckIsSecured(const NodeConfig& config) {
+  if (config.insecure || asio::ip::make_address(config.listen_address).is_loopback()) return {};
+  const TlsMode peers = config.tls_peer.mode;
+  std::vector<std::string_view> open;
+  if (peers == TlsMode::kOff || (peers == TlsMode::kOptional && !config.closing))
+    open.emplace_back("peers need no certificate (tls-peer)");
+  if (config.auth_users_file.empty()) open.emplace_back("clients need no login (auth-users-file)");
+  if (open.empty()) return {};
+  return Fail(
+      Errc::kInvalidArgument,
+      fmt::format("listen-address: whoever reaches {} could read and change all data, because {}. Run `dynamoctl "
+                  "secrets create DIR --hosts HOST,...` once, and start each node with a copy, as --secrets DIR. While "
+                  "a cluster that runs is being secured, add --closing true. To keep the node open, set --insecure "
+                  "true",
+                  config.listen_address, fmt::join(open, " and ")));
+}
+
+Status CheckAllowedHosts(const std::vector<std::string>& hosts) {
+  const auto wrong = std::ranges::find_if_not(hosts, IsHostName);
+  if (wrong == hosts.end()) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("allowed-hosts: \"{}\" is no host name; write each as kv.example.org, without a scheme, a "
+                          "port or a wildcard",
+                          *wrong));
 }
 
 // Browsers send exactly scheme://host[:port], without the scheme's own port.
@@ -314,6 +367,8 @@ Status Complete(NodeConfig& config) {
   if (Status ports = CheckPorts(config); !ports) return ports;
   if (Status tls = CheckTls(config); !tls) return tls;
   if (Status users = CheckUsers(config); !users) return users;
+  if (Status secured = CheckIsSecured(config); !secured) return secured;
+  if (Status hosts = CheckAllowedHosts(config.allowed_hosts); !hosts) return hosts;
   if (Status origins = CheckOrigins(config.dynamodb_allowed_origins); !origins) return origins;
   if (Status backups = CheckBackups(config.backups); !backups) return backups;
   if (config.service.request_timeout > config.service.request_timeout_max) {
@@ -343,6 +398,8 @@ Result<LoadedConfig> LoadConfig(const Invocation& invocation) {
   // The whole file is validated, also settings that a flag overrides.
   if (Status assigned = AssignAll(*file, invocation, loaded.config); !assigned) return Fail(assigned.error());
   if (Status assigned = AssignAll(given, invocation, loaded.config); !assigned) return Fail(assigned.error());
+  given.insert(file->begin(), file->end());
+  if (Status assigned = AssignSecrets(given, loaded.config); !assigned) return Fail(assigned.error());
   if (Status complete = Complete(loaded.config); !complete) return Fail(std::move(complete.error()));
   return loaded;
 }

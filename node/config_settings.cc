@@ -278,6 +278,15 @@ std::vector<Setting> BackupSettings() {
 
 std::vector<Setting> SecuritySettings() {
   return {
+      Common("secrets", DYNAMO_FIELD(secrets),
+             "Directory that dynamoctl secrets create has written. It switches on TLS, logins and the admin token, "
+             "unless other settings name other files or modes"),
+      Common("closing", DYNAMO_FIELD(closing),
+             "While a running cluster is being secured, also serve clients without a login, and list them in dynamoctl "
+             "doctor: true or false. With secrets, TLS is then optional"),
+      Common("insecure", DYNAMO_FIELD(insecure),
+             "Listen on an address other than loopback although peers need no certificate or clients no login: true or "
+             "false"),
       Common("tls-client", DYNAMO_FIELD(tls_client.mode),
              "TLS on the client ports: off, optional (plaintext is accepted too) or required"),
       Common("tls-client-folder", DYNAMO_FIELD(tls_client.directory),
@@ -295,14 +304,16 @@ std::vector<Setting> SecuritySettings() {
              "Directory with tls.crt and tls.key for the admin port. If it also has a ca.crt, administrators need a "
              "certificate or the admin token"),
       Common("admin-token-file", DYNAMO_FIELD(admin_token_file),
-             "File with the bearer token of administrators; default: no authentication, unless tls-admin-folder has a "
-             "ca.crt"),
+             "File with the bearer token of administrators. Without it, they need a certificate if tls-admin-folder "
+             "has a ca.crt, or else the login of a user with all grants if there are users"),
       Common("auth-users-file", DYNAMO_FIELD(auth_users_file),
              "YAML file with the users of the client APIs and their grants; default: no authentication"),
       Advanced("auth-allow-plaintext", DYNAMO_FIELD(auth_allow_plaintext),
                "Accept passwords over connections without TLS: true or false"),
       Common("secure-referer-check", DYNAMO_FIELD(secure_referer_check),
              "Reject HTTP requests whose Referer header names a page of another site: true or false"),
+      Advanced("allowed-hosts", DYNAMO_FIELD(allowed_hosts),
+               "Public host names under which browsers and local proxies may reach ports that need no credentials"),
       Advanced("dynamodb-allowed-origins", DYNAMO_FIELD(dynamodb_allowed_origins),
                "Origins whose web pages may use dynamodb-port, such as https://shop.example; *: all"),
       Advanced("volumes-encrypted", DYNAMO_FIELD(volumes_encrypted),
@@ -358,6 +369,7 @@ std::string EnvironmentName(const Setting& setting) {
 }
 
 bool IsPath(const Setting& setting) {
+  if (setting.name == "secrets") return true;
   return std::ranges::any_of(std::array{"-dir", "-file", "-folder"},
                              [&](const char* end) { return setting.name.ends_with(end); });
 }

@@ -32,7 +32,7 @@ const Setting* FindSetting(std::string_view name);
 // "DYNAMO_DATA_DIR".
 std::string EnvironmentName(const Setting& setting);
 
-// Whether the value is the path of a file or directory; decided by the end of the name.
+// Whether the value is the path of a file or directory.
 bool IsPath(const Setting& setting);
 
 // The values given for one setting, and their source: "--peer-port", "node.yaml:3: peer-port".

@@ -66,6 +66,7 @@ ApiEnv ApiEnvOf(const NodeConfig& config, const Sizing& sizing, RequestHandler* 
   env.limits.header_fields_max = sizing.header_fields_max;
   env.node_name = config.name;
   env.secure_referer_check = config.secure_referer_check;
+  env.allowed_hosts = config.allowed_hosts;
   env.dynamodb_origins = config.dynamodb_allowed_origins;
   env.volumes_encrypted = config.volumes_encrypted;
   return env;
@@ -103,7 +104,8 @@ Checkup::Setup SetupOf(const NodeConfig& config, const Sizing& sizing) {
           .shards = sizing.shards,
           .has_anti_entropy = config.service.anti_entropy_interval != Duration(0),
           .peers_need_tls = config.tls_peer.mode == TlsMode::kRequired,
-          .clients_need_tls = config.tls_client.mode == TlsMode::kRequired};
+          .clients_need_tls = config.tls_client.mode == TlsMode::kRequired,
+          .is_closing = config.closing};
 }
 
 }  // namespace
@@ -112,10 +114,9 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
   std::unique_ptr<Node> node(new Node(std::move(config), std::move(log)));
   if (Status opened = node->OpenSecurity(); !opened) return Fail(std::move(opened.error()));
   if (Status listening = node->Listen(); !listening) return Fail(std::move(listening.error()));
-  if (node->security_->auth()->IsOpen()) {
-    node->log_.Warn(
-        "admin_unguarded doing=\"any client that reaches {} can administer the cluster; see admin-token-file\"",
-        ToString(HostPort{node->config_.advertise_address, node->ports().admin}));
+  if (node->security_->auth()->IsOpen() && node->security_->users() == nullptr) {
+    node->log_.Warn("admin_unguarded doing=\"any client that reaches {} can administer the cluster; see secrets\"",
+                    ToString(HostPort{node->config_.advertise_address, node->ports().admin}));
   }
   if (Status opened = node->OpenStore(); !opened) return Fail(std::move(opened.error()));
 
@@ -295,6 +296,8 @@ void Node::MakeService() {
     env.limits.request_memory = &memory_->requests;
     env.limits.response_memory = &memory_->responses;
     env.limits.redis_key_memory = &memory_->redis_keys;
+    if (config_.closing || config_.tls_client.mode == TlsMode::kOptional)
+      env.limits.client_register = security_->client_register();
     env.tls = security_->client();
     env.auth = security_->users();
     env.scope = &shards_[i]->scope();
@@ -315,7 +318,8 @@ void Node::MakeService() {
                                   &memory_->admin_transfers,
                                   usage_.get(),
                                   ClientAddresses(),
-                                  SetupOf(config_, memory_->sizing)};
+                                  SetupOf(config_, memory_->sizing),
+                                  security_->client_register()};
     api_servers_.push_back(std::make_unique<ApiServers>(i, shards_[i]->loop().executor(), env, limiters_.get(), admin));
   }
 }

@@ -11,6 +11,7 @@
 #include "common/tls/tls_reloader.h"
 #include "node/api/admin/admin_auth.h"
 #include "node/api/auth/client_auth.h"
+#include "node/api/net/client_register.h"
 #include "node/config.h"
 
 namespace dynamo {
@@ -28,6 +29,7 @@ class Security {
   TlsReloader* site() const { return site_.get(); }
   AdminAuth* auth() const { return auth_.get(); }
   ClientAuth* users() const { return users_.get(); }
+  ClientRegister* client_register() { return &client_register_; }
 
   // Reloads changed certificates and the token. Call on the thread of shard 0. A thread of its own reloads the users,
   // since a large file takes half a second.
@@ -38,6 +40,7 @@ class Security {
  private:
   std::unique_ptr<TlsReloader> client_, peer_, admin_, site_;
   std::unique_ptr<AdminAuth> auth_;
+  ClientRegister client_register_{std::chrono::steady_clock::now()};
   std::unique_ptr<ClientAuth> users_;
   std::jthread reloading_users_;  // Ends before `users_`.
 };

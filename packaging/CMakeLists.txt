@@ -45,8 +45,9 @@ key-value part of Riak's interface, over HTTP or Protocol Buffers.
 .
 The service is started on 127.0.0.1 as a node without a cluster. To use it
 alone, run: dynamoctl cluster create --members 127.0.0.1:8099
-For several nodes, set listen-address in /etc/dynamo/dynamo.yaml on each,
-restart the service, and name all of them as members.")
+For several nodes, run dynamoctl secrets create, set secrets and listen-address
+in /etc/dynamo/dynamo.yaml on each, restart the service, and name all of them
+as members.")
 set(scripts "${CMAKE_CURRENT_SOURCE_DIR}/debian")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
   "${scripts}/conffiles;${scripts}/postinst;${scripts}/prerm;${scripts}/postrm")

@@ -44,7 +44,7 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   foreach(layer IN ITEMS compat fresh package kubernetes upgrade)
     add_dependencies(test_${layer} dynamo-load)
   endforeach()
-  foreach(test IN ITEMS nine_nodes redis_differential dynamodb_cases usage_cases memory_stored)
+  foreach(test IN ITEMS nine_nodes redis_differential dynamodb_cases usage_cases memory_stored closed_ports)
     dynamo_script_test(${test} cluster compat/${test}.py)
   endforeach()
   dynamo_script_test(memory_storm cluster compat/memory_storm.py --budget-mib 256 --seconds 60)

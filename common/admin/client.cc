@@ -72,6 +72,9 @@ Result<std::string> Client::Ask(const std::string& method, const std::string& pa
 }
 
 Result<Identity> Client::GetIdentity() { return Ask("GET", "/identity").and_then(FromJson<Identity>); }
+Result<UnsecuredClients> Client::GetUnsecuredClients() {
+  return Ask("GET", "/clients").and_then(FromJson<UnsecuredClients>);
+}
 Result<Members> Client::GetMembers() { return Ask("GET", "/members").and_then(FromJson<Members>); }
 Result<Topology> Client::GetTopology() { return Ask("GET", "/topology").and_then(FromJson<Topology>); }
 Result<Hints> Client::GetHints() { return Ask("GET", "/hints").and_then(FromJson<Hints>); }

@@ -13,6 +13,7 @@
 #include "common/admin/json.h"
 #include "common/admin/sites.h"
 #include "common/admin/types.h"
+#include "common/admin/unsecured_clients.h"
 #include "common/admin/usage.h"
 #include "common/base/result.h"
 
@@ -44,6 +45,8 @@ class Client {
   Result<Hints> GetHints();
   Result<Disk> GetDisk();
   Result<Sites> GetSites();
+  // kNotFound: the node is of a release that cannot serve users and anonymous clients together.
+  Result<UnsecuredClients> GetUnsecuredClients();
   Result<Location> Locate(const std::string& type, const std::string& bucket, const std::string& key);
   // Whether /readyz reports the node as ready.
   Result<bool> IsReady();

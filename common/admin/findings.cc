@@ -22,10 +22,9 @@ void SortWorstFirst(std::vector<Finding>* findings) {
   for (auto& [rank, one] : sorted) findings->push_back(std::move(one));
 }
 
-std::string NamesText(const std::vector<std::string>& names) {
-  constexpr ptrdiff_t kNamedMax = 3;
+std::string NamesText(const std::vector<std::string>& names, ptrdiff_t named_max) {
   if (names.size() < 2) return names.empty() ? "" : names.front();
-  const ptrdiff_t first = std::min(std::ssize(names) - 1, kNamedMax), rest = std::ssize(names) - first;
+  const ptrdiff_t first = std::min(std::ssize(names) - 1, named_max), rest = std::ssize(names) - first;
   return fmt::format("{} and {}", fmt::join(names.begin(), names.begin() + first, ", "),
                      rest == 1 ? names.back() : CountText(rest, "other"));
 }

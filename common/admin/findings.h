@@ -12,6 +12,9 @@ namespace dynamo::admin {
 // The levels of a finding. Grave: requests fail, or data or access is at risk.
 inline constexpr char kGrave[] = "grave", kWarning[] = "warning", kNote[] = "note";
 
+// Begins the zone of a member that has none but its machine.
+inline constexpr char kMachineZonePrefix[] = "machine:";
+
 struct Finding {
   std::string id;  // For programs, as in "member-down".
   std::string level;
@@ -36,7 +39,7 @@ struct Findings {
 void SortWorstFirst(std::vector<Finding>* findings);
 
 // "a", "a and b", "a, b, c and 5 others".
-std::string NamesText(const std::vector<std::string>& names);
+std::string NamesText(const std::vector<std::string>& names, ptrdiff_t named_max = 3);
 
 // The partitions in which a consistent bucket type has no majority. `safety` is not condensed.
 std::vector<uint32_t> PartitionsWithoutMajority(const Safety& safety, const Topology& topology);

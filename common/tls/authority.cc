@@ -95,6 +95,11 @@ Result<std::string> Signed(X509* certificate, EVP_PKEY* key) {
   return TextOf(out.get());
 }
 
+bool IsIpAddress(const std::string& host) {
+  const openssl::Owned<ASN1_OCTET_STRING, ASN1_OCTET_STRING_free> address(a2i_IPADDRESS(host.c_str()));
+  return address != nullptr;
+}
+
 WallMicros MicrosOf(const ASN1_TIME* time) { return openssl::UnixTime(time) * 1'000'000; }
 
 void ReadNames(const X509* certificate, CertificateFacts* facts) {
@@ -153,7 +158,7 @@ Result<KeyPair> Issue(const KeyPair& authority, const LeafRequest& request, Wall
   std::vector<std::string> names;
   names.reserve(request.uris.size() + request.hosts.size());
   for (const std::string& uri : request.uris) names.push_back("URI:" + uri);
-  for (const std::string& host : request.hosts) names.push_back("DNS:" + host);
+  for (const std::string& host : request.hosts) names.push_back((IsIpAddress(host) ? "IP:" : "DNS:") + host);
   const char* usage = request.uris.empty() ? "serverAuth" : "serverAuth,clientAuth";
   const bool well =
       made != nullptr && X509_set_issuer_name(made.get(), X509_get_subject_name(issuer.get())) == 1 &&

@@ -34,7 +34,7 @@ Result<std::string> GenerateP256Key();
 // invalid key.
 Result<KeyPair> MakeAuthority(const std::string& name, WallMicros now, const std::string& key);
 
-// The subject of a certificate. `uris` and `hosts` are its subject alternative names.
+// The subject of a certificate. `uris` and `hosts` are its subject alternative names. A host may be an IP address.
 struct LeafRequest {
   std::string name;
   std::vector<std::string> uris, hosts;

@@ -44,6 +44,13 @@ std::string_view PermissionName(Permission permission) {
   return std::ranges::find(kPermissionNames, permission, &std::pair<Permission, std::string_view>::first)->second;
 }
 
+std::vector<std::string_view> AllPermissionNames() {
+  std::vector<std::string_view> names;
+  names.reserve(kPermissionNames.size());
+  for (const auto& [permission, name] : kPermissionNames) names.push_back(name);
+  return names;
+}
+
 std::optional<Permission> PermissionNamed(std::string_view name) {
   const auto* const found =
       std::ranges::find_if(kPermissionNames, [name](const auto& named) { return SameWord(named.second, name); });
@@ -60,6 +67,14 @@ bool User::May(Permission permission, GrantTarget target) const {
   return std::ranges::any_of(grants, [&](const Grant& grant) { return grant.Covers(permission, target); });
 }
 
+bool User::MayAll() const {
+  std::set<Permission> everywhere;
+  for (const Grant& grant : grants) {
+    if (!grant.type) everywhere.insert(grant.permissions.begin(), grant.permissions.end());
+  }
+  return everywhere.size() == kPermissionNames.size();
+}
+
 const User* Users::Find(std::string_view name) const {
   const auto found = by_name_.find(name);
   return found == by_name_.end() ? nullptr : &found->second;
@@ -70,7 +85,9 @@ const User* Users::FindByAccessKey(std::string_view id) const {
   return found == names_by_access_key_.end() ? nullptr : Find(found->second);
 }
 
-AccessKey DrawAccessKey() { return {"DYNA" + DrawBase32(16), DrawBase32(40)}; }
+AccessKey DrawAccessKey() { return {"DYNA" + DrawBase32(16), DrawSecret()}; }
+
+std::string DrawSecret() { return DrawBase32(40); }
 
 std::string DenialText(std::string_view user, Permission permission, GrantTarget target) {
   return fmt::format("Permission denied: User '{}' does not have '{}' on {}{}{}", user, PermissionName(permission),

@@ -33,6 +33,7 @@ enum class Permission : uint8_t {
 };
 // "riak_kv.get".
 std::string_view PermissionName(Permission permission);
+std::vector<std::string_view> AllPermissionNames();
 std::optional<Permission> PermissionNamed(std::string_view name);  // Ignores letter case.
 
 // The resource that a request needs a permission for.
@@ -63,6 +64,8 @@ struct User {
   UserLimits limits = {};
 
   bool May(Permission permission, GrantTarget target) const;
+  // Whether the user has each permission on any type.
+  bool MayAll() const;
 };
 
 class Users {
@@ -93,6 +96,8 @@ struct AccessKey {
   std::string id, secret;
 };
 AccessKey DrawAccessKey();
+// 200 random bits as letters and digits, for a password or a token.
+std::string DrawSecret();
 
 // Riak's error message: "Permission denied: User 'u' does not have 'riak_kv.get' on t/b".
 std::string DenialText(std::string_view user, Permission permission, GrantTarget target);

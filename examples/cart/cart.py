@@ -9,7 +9,7 @@ usage: cart.py [--url URL] add CART ITEM...      add items to a cart
                                                  any of them is missing afterwards
 
 The default URL is $CART_URL, or the content of $SERVICE_BINDING_ROOT/*/uri (the mounted binding Secret), or
-http://127.0.0.1:8098.
+http://127.0.0.1:8098. The login and the certificate authority come from the same Secret.
 
 A cart is a set, which the store merges: no addition is lost, and an item that is added concurrently with its
 removal stays in the cart, as section 4.4 requires. The bucket type is created once:
@@ -20,6 +20,7 @@ removal stays in the cart, as section 4.4 requires. The bucket type is created o
 from __future__ import annotations
 
 import argparse
+import base64
 import glob
 import json
 import os
@@ -36,8 +37,10 @@ ATTEMPTS = 5  # A retry usually reaches another node if one is stopping. Additio
 class Store:
     """Stores carts in a bucket of the type "sets"."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, login: str = "") -> None:
+        """`login`: NAME:PASSWORD; empty if the store has no users."""
         self.url = url.rstrip("/")
+        self.login = login
 
     def items(self, cart: str) -> list[str]:
         return list(self._request(cart).get("value", []))
@@ -54,6 +57,8 @@ class Store:
     def _request(self, cart: str, change: dict[str, Any] | None = None) -> dict[str, Any]:
         """Reads the cart, or changes it. Returns the store's answer, which is empty if there is no cart."""
         request = urllib.request.Request(f"{self.url}/types/sets/buckets/carts/datatypes/{urllib.parse.quote(cart, safe='')}")
+        if self.login:
+            request.add_header("Authorization", "Basic " + base64.b64encode(self.login.encode()).decode())
         if change is not None:
             request.data = json.dumps(change).encode()
             request.add_header("Content-Type", "application/json")
@@ -81,19 +86,22 @@ def party(store: Store, cart: str, shoppers: int, items: int) -> int:
     return 1 if missing else 0
 
 
-def bound_url() -> str:
-    for path in glob.glob(os.path.join(os.environ.get("SERVICE_BINDING_ROOT", "/bindings"), "*", "uri")):
-        authority = os.path.join(os.path.dirname(path), "ca.crt")
-        if os.path.exists(authority):  # The authority of the store's certificate, if it uses TLS.
-            os.environ.setdefault("SSL_CERT_FILE", authority)
-        with open(path, encoding="utf-8") as file:
-            return file.read().strip()
-    return "http://127.0.0.1:8098"
+def bound_path(key: str) -> str:
+    """The file of a key of the mounted binding Secret; empty if there is none."""
+    found = glob.glob(os.path.join(os.environ.get("SERVICE_BINDING_ROOT", "/bindings"), "*", key))
+    return found[0] if found else ""
+
+
+def bound(key: str) -> str:
+    if not bound_path(key):
+        return ""
+    with open(bound_path(key), encoding="utf-8") as file:
+        return file.read()
 
 
 def main(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(description="The shopping cart of the Dynamo paper.")
-    parser.add_argument("--url", default=os.environ.get("CART_URL") or bound_url())
+    parser.add_argument("--url", default=os.environ.get("CART_URL") or bound("uri") or "http://127.0.0.1:8098")
     commands = parser.add_subparsers(dest="command", required=True)
     for command in ("add", "remove", "show", "party"):
         commands.add_parser(command).add_argument("cart")
@@ -102,7 +110,9 @@ def main(arguments: list[str]) -> int:
     for count in ("shoppers", "items"):
         commands.choices["party"].add_argument(count, type=int)
     given = parser.parse_args(arguments)
-    store = Store(given.url)
+    if authority := bound_path("ca.crt"):
+        os.environ.setdefault("SSL_CERT_FILE", authority)
+    store = Store(given.url, f"{bound('username')}:{bound('password')}" if bound("username") else "")
     if given.command == "party":
         return party(store, given.cart, given.shoppers, given.items)
     if given.command == "add":

@@ -1,5 +1,5 @@
 # Twelve shoppers concurrently fill one cart in the cluster "demo". The binding Secret of the cluster
-# contains its address.
+# contains its address and a login.
 #
 #   kubectl exec demo-default-0 -- dynamoctl type create sets --datatype set
 #   kubectl create configmap cart --from-file=examples/cart/cart.py

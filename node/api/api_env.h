@@ -50,12 +50,13 @@ struct ApiEnv {
   table::TableHandler* tables = nullptr;           // Needed for the DynamoDB API, with `scope`, `clock` and `redis`.
   std::vector<std::string> dynamodb_origins = {};  // Whose pages may use that API.
   bool volumes_encrypted = false;
-  usage::Meter* meter = nullptr;              // Needed for the DynamoDB API. nullptr: requests are not counted.
-  usage::RateLimits* rate_limits = nullptr;   // Needed with `meter`, as is `scope`.
-  usage::LargeCalls* large_calls = nullptr;   // Likewise.
-  bool enforces_throughput = false;           // Of tables.
-  RecoveryHandler* recovery = nullptr;        // Needed for the DynamoDB API and the admin API.
-  table::ReplicaHandler* replicas = nullptr;  // Needed for the DynamoDB API.
+  usage::Meter* meter = nullptr;                // Needed for the DynamoDB API. nullptr: requests are not counted.
+  usage::RateLimits* rate_limits = nullptr;     // Needed with `meter`, as is `scope`.
+  usage::LargeCalls* large_calls = nullptr;     // Likewise.
+  bool enforces_throughput = false;             // Of tables.
+  RecoveryHandler* recovery = nullptr;          // Needed for the DynamoDB API and the admin API.
+  table::ReplicaHandler* replicas = nullptr;    // Needed for the DynamoDB API.
+  std::vector<std::string> allowed_hosts = {};  // See HostCheck.
 };
 
 }  // namespace dynamo

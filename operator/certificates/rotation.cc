@@ -23,7 +23,8 @@ bool NeedsLeaf(const UseView& use, WallMicros now) {
 
 bool AllTrustNext(const CertificatesView& view) {
   return view.next && std::ranges::all_of(view.uses, [&](const UseView& use) {
-           return use.behind_with_trust.empty() && !use.trusted.empty() && use.trusted.front() == view.next->id;
+           return use.behind_with_trust.empty() && use.clients_behind.empty() && !use.trusted.empty() &&
+                  use.trusted.front() == view.next->id;
          });
 }
 
@@ -56,7 +57,7 @@ std::optional<CertificateStep> Adopt(const CertificatesView& view, const UseView
   if (use.trusted.empty() || use.trusted.front() != view.authority->id) {
     return CertificateStep{What::kTrustNext, use.use};
   }
-  if (!use.behind_with_trust.empty()) return std::nullopt;
+  if (!use.behind_with_trust.empty() || !use.clients_behind.empty()) return std::nullopt;
   return CertificateStep{What::kIssue, use.use};
 }
 
@@ -88,7 +89,9 @@ std::optional<CertificateStep> NextCertificateStep(const CertificatesView& view,
   if (view.uses.empty()) return std::nullopt;
   if (!view.authority) return CertificateStep{What::kMakeAuthority};
   for (const UseView& use : view.uses) {
-    if (NeedsLeaf(use, now)) return CertificateStep{What::kIssue, use.use, AllTrustNext(view)};
+    // The old certificate serves until the clients trust the only authority that could renew it.
+    const bool waits = use.leaf && now < use.leaf->not_after && !view.next && !use.clients_behind.empty();
+    if (NeedsLeaf(use, now) && !waits) return CertificateStep{What::kIssue, use.use, AllTrustNext(view)};
   }
   for (const UseView& use : view.uses) {
     if (use.signed_by.empty() && !view.next) return Adopt(view, use);
@@ -110,6 +113,7 @@ std::string RotationWaitMessage(const CertificatesView& view) {
     if (!use.behind_with_trust.empty() && !issued) {
       return use.behind_with_trust + " does not trust the new certificate authority yet";
     }
+    if (!use.clients_behind.empty()) return use.clients_behind;
   }
   for (const UseView& use : view.uses) {
     if (!use.behind_with_leaf.empty()) {

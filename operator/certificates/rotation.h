@@ -4,7 +4,7 @@
 //
 // A certificate authority is replaced in five steps, each of which waits for the previous one:
 // 1. The next authority is created.
-// 2. All nodes trust it besides the old one.
+// 2. All nodes trust it besides the old one. All Secrets for clients have it, and the clients have had time to load it.
 // 3. It issues the nodes' certificates.
 // 4. It takes the place of the old one.
 // 5. The nodes stop trusting the old one.
@@ -30,6 +30,7 @@ struct UseView {
   std::vector<std::string> trusted;  // IDs of the trusted authorities, in order.
   // Name of a pod that does not use the current files yet; empty: all do.
   std::string behind_with_trust, behind_with_leaf;
+  std::string clients_behind = {};  // Why clients may not trust the newest authority yet; empty: they do.
 };
 
 inline constexpr char kCertManagerUnknown[] =

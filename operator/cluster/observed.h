@@ -12,6 +12,7 @@
 
 #include "common/admin/sites.h"
 #include "common/admin/types.h"
+#include "common/admin/unsecured_clients.h"
 #include "common/base/time.h"
 #include "operator/certificates/rotation.h"
 #include "operator/cluster/spec/spec.h"
@@ -20,13 +21,14 @@ namespace dynamo::op {
 
 // The Kubernetes node of a Dynamo node. If the Dynamo node does not respond: the one that its
 // volume is bound to, if no other can mount the volume. If it responds: the one that it runs on,
-// with `id` alone.
+// with `id` and `zone` alone.
 struct KubeNodeView {
   enum class State { kUnknown, kReady, kNotReady, kGone };  // kGone: there is no such Node object.
   std::string name;  // Empty: the volume is not bound to one Kubernetes node, or was not checked.
   State state = State::kUnknown;
   WallMicros unavailable_since = 0;  // 0: unknown.
-  std::string id = {};  // /etc/machine-id, which changes when a machine is reinstalled under the same name.
+  std::string id = {};    // /etc/machine-id, which changes when a machine is reinstalled under the same name.
+  std::string zone = {};  // Its label; known only if the Dynamo node responds.
 };
 
 // What a pod, or the template of a StatefulSet, offers to clients and demands of them.
@@ -36,17 +38,21 @@ struct ClientAccess {
   bool needs_tls = false;
   OptionalPorts ports = {};
   bool refuses_plaintext = false;  // Also from clients that send no password.
+  bool closing = false;            // Clients without a login are served, too.
+
+  bool DemandsLogin() const { return !users_secret.empty() && !closing; }
 };
 
 // How clients reach the nodes as they run. The spec may be far ahead: it can be refused, paused, or half rolled out.
 struct ClientsView {
   bool known = false;  // There is a pod or a StatefulSet. Otherwise the spec says what the first ones will be.
   bool encrypted = false;
-  bool refuses_plaintext = false, has_users = false;  // Some pod does.
-  OptionalPorts ports;                                // That all pods agree on; 0: none. Absent: that of the spec.
-  std::set<std::string> tls_secrets;                  // That pods mount, or will when they start again.
-  std::string authorities;                            // CA certificates (PEM) of those.
-  std::string username, password;                     // If the Secret of users has a login.
+  bool refuses_plaintext = false;     // Some pod does, or all have a certificate and will.
+  bool has_users = false;             // All pods take a login, or some pod demands one or will when it starts again.
+  OptionalPorts ports;                // That all pods agree on; 0: none. Absent: that of the spec.
+  std::set<std::string> tls_secrets;  // That pods mount, or will when they start again.
+  std::string authorities;            // CA certificates (PEM) of those.
+  std::map<std::string, std::string> login;  // The fields of a login that the Secret of users has.
 };
 
 // The number that ends the name of a StatefulSet's pod or claim; a copy of a claim usually has none.
@@ -87,6 +93,8 @@ struct NodeView {
   std::string volume_trouble;           // Why the volume does not grow, as reported by Kubernetes.
   WallMicros volume_pending_since = 0;  // Start of the pending expansion of the file system.
   bool volume_owned = false;            // The claim is deleted with the DynamoCluster.
+  bool volume_prunable = false;         // The claim lacks the annotations of KeepFromPruning.
+  bool pod_needs_own_machine = false;   // See placement.h.
   KubeNodeView kube_node;
   std::optional<admin::Identity> identity;    // nullopt: the node did not respond.
   std::optional<admin::Topology> topology;    // nullopt: no response, or no ring. Whole only in Observed::NewestRing.
@@ -94,6 +102,9 @@ struct NodeView {
   std::map<std::string, uint64_t> hints_for;  // The same by target node, for those that have responded.
   std::optional<admin::Disk> disk;            // nullopt: unknown.
   ClientAccess clients = {};                  // Of its pod.
+  // These two are asked for only while the cluster lacks some of the security that its spec wants.
+  std::optional<admin::UnsecuredClients> unsecured = {};  // nullopt: unknown.
+  bool cannot_close = false;  // Its release cannot serve users and anonymous clients together.
 
   // It gossips, so the members count it as a ready owner.
   bool IsBroken() const {
@@ -109,10 +120,17 @@ struct RackView {
   int ready = 0, updated = 0;
   bool template_current = false;  // The StatefulSet controller has observed the current pod template.
   bool deleting = false;
-  std::string volume_size = {};  // Size that new claims request.
-  std::string peer_secret = {};  // Secret with the nodes' certificates that the pods mount; empty: none.
-  int created = 0;               // Number of pods that exist.
-  ClientAccess clients = {};     // Of its template.
+  std::string volume_size = {};     // Size that new claims request.
+  std::string peer_secret = {};     // Secret with the nodes' certificates that the pods mount; empty: none.
+  int created = 0;                  // Number of pods that exist.
+  ClientAccess clients = {};        // Of its template.
+  bool needs_own_machines = false;  // Likewise; see placement.h.
+};
+
+// A Secret of the operator without which the data on the volumes is of no use to the clients that have it now.
+struct GuardSecret {
+  std::string name;
+  bool owned = false;  // It is deleted with the DynamoCluster.
 };
 
 struct Observed {
@@ -124,6 +142,7 @@ struct Observed {
   bool binding_outdated = false;                   // The binding Secret exists, and differs from `clients`.
   bool budget_outdated = false;  // The disruption budget is missing, or does not fit the state of the nodes.
   ClientsView clients;
+  std::vector<GuardSecret> guards = {};
   std::string stray_volume;         // A claim with the cluster's labels in a rack that the spec lacks; empty: none.
   std::string admin_secret_fault;   // Why nodes refuse the token of NAME-admin; empty: they do not.
   std::string backup_secret_fault;  // Why spec.backup.credentialsSecret is of no use; empty: no reason is known.

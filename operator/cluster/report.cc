@@ -10,6 +10,8 @@
 #include "common/base/text.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/objects/template_hash.h"
+#include "operator/cluster/placement.h"
+#include "operator/cluster/plan/plan_security.h"
 #include "operator/cluster/plan/plan_shared.h"
 #include "operator/cluster/plan/plan_sites.h"
 #include "operator/cluster/spec/quantity.h"
@@ -100,6 +102,7 @@ json::array Nodes(const ClusterSpec& spec, const ClusterStatus& status, const Ob
                          {"podUID", node.pod_uid},
                          {"volumeUID", as_before ? known->volume_uid : node.volume_uid},
                          {"machineID", as_before ? known->kube_node_id : node.kube_node.id},
+                         {"machine", MachineOf(node, status)},
                          {"volumeSize", node.volume_size},
                          {"vnodes", member == nullptr ? 0 : member->tokens},
                          {"capacity", as_asked ? rack->capacity : AskedCapacity(node, status)},
@@ -317,7 +320,7 @@ std::string IgnoredFieldsOf(const ClusterSpec& spec, const ClusterStatus& status
       break;
     }
     const std::string zone = ring == nullptr ? "" : RingZoneOf(rack.name, observed, *ring);
-    if (zone.empty() || zone == (rack.zone.empty() ? rack.name : rack.zone)) continue;
+    if (zone.empty() || rack.zone.empty() || zone == rack.zone) continue;
     ignored.push_back(fmt::format(
         "spec.racks[{}].zone: it places pods, but the ring keeps the zone {} that they joined with", rack.name, zone));
   }
@@ -388,6 +391,8 @@ void SetUpdatePending(const ClusterSpec& spec, const ClusterStatus& status, cons
   }
   for (const RackView& rack : observed.racks) {
     if (rack.updated >= rack.created) continue;
+    // The template loses that rule when pods come to share a machine, and a restart would change nothing.
+    if (!rack.needs_own_machines && std::ranges::any_of(observed.nodes, &NodeView::pod_needs_own_machine)) continue;
     return set(
         "UpdatePending", "True", "PodsOfOlderTemplate",
         fmt::format(
@@ -427,6 +432,17 @@ void SetMonitored(const ClusterSpec& spec, const ClusterStatus& status, const Ob
   set("Monitored", "False", "PodMonitorUnknown",
       "the API server does not support PodMonitors of monitoring.coreos.com/v1: install the Prometheus Operator, or "
       "configure Prometheus to scrape /metrics on the pods' port admin");
+}
+
+void SetSpread(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed, const Setter& set) {
+  if (observed.NewestRing() == nullptr) return set("Spread", "Unknown", "NodesUnreachable", "no node reports a ring");
+  const std::vector<std::string> shared = SharedMachines(spec, status, observed);
+  if (shared.empty()) return set("Spread", "True", "OwnMachines", "");
+  set("Spread", "False", "MachineShared",
+      fmt::format(
+          "one machine can take several copies of a key with it: {}. When Kubernetes has a free machine, delete "
+          "one of these pods; if its volume is local, replace the node by deleting its claim, too",
+          fmt::join(shared, "; ")));
 }
 
 // By then cert-manager has tried to renew its certificates for two weeks.
@@ -562,6 +578,9 @@ Object Report(const ClusterSpec& spec, const ClusterStatus& status, const Observ
   SetHibernated(spec, status, observed, action, set);
   SetMonitored(spec, status, observed, set);
   SetCertificates(spec, status, observed, set);
+  SetSpread(spec, status, observed, set);
+  const kube::Condition secure = SecureOf(spec, status, observed);
+  set("Secure", secure.status.c_str(), secure.reason, secure.message);
   set("RingConverged",
       converged         ? "True"
       : ring == nullptr ? "Unknown"

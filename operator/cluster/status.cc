@@ -168,6 +168,7 @@ Result<ClusterStatus> ParseStatus(const kube::Object& object) {
   status.restore = {StringAt(object, "status.restore.state"), StringAt(object, "status.restore.url"),
                     StringAt(object, "status.restore.backup"), StringAt(object, "status.restore.time")};
   if (const std::string mode = StringAt(object, "status.tls.peers"); !mode.empty()) status.tls_peer_mode = mode;
+  status.security = RecordedSecurity(object);
   const kube::json::value* recorded = kube::Find(object, "status.operation");
   if (recorded == nullptr || !recorded->is_object() || recorded->get_object().empty()) return status;
 

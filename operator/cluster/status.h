@@ -10,6 +10,7 @@
 #include "common/base/result.h"
 #include "common/kube/conditions.h"
 #include "common/kube/kube_object.h"
+#include "operator/cluster/spec/security.h"
 
 namespace dynamo::op {
 
@@ -108,10 +109,11 @@ struct KnownNode {
   std::string name, node_id, volume_uid;
   std::string kube_node_id = {};  // Machine ID of its Kubernetes node; see KubeNodeView.
   int64_t capacity = 0;           // See AskedCapacity.
+  std::string kube_node = {};     // Name of its Kubernetes node; empty: unknown.
 
   void Visit(auto& v) {
     v("name", name), v("nodeID", node_id), v("volumeUID", volume_uid), v("machineID", kube_node_id);
-    v("capacity", capacity);
+    v("capacity", capacity), v("machine", kube_node);
   }
 };
 
@@ -162,6 +164,7 @@ struct ClusterStatus {
   // What a cluster without an operation waits for, and since when (RFC 3339). Empty: nothing.
   std::string progress, progressed_at;
   std::string tls_peer_mode = "off";  // Mode of the running nodes: "off", "optional" or "required".
+  std::optional<Security> security;   // What the cluster has reached; nullopt: nothing is recorded yet.
   // By rack: the template hash that is assumed for pods without the annotation.
   std::map<std::string, std::string> templates;
   // Time of the last completion (RFC 3339), and its requestToken.

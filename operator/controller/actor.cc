@@ -8,6 +8,8 @@
 
 #include "common/admin/json.h"
 #include "operator/cluster/objects/refused_field.h"
+#include "operator/cluster/placement.h"
+#include "operator/cluster/plan/plan_shared.h"
 #include "operator/cluster/spec/job.h"
 #include "operator/cluster/spec/quantity.h"
 #include "operator/controller/backup/restore_log.h"
@@ -86,10 +88,13 @@ struct Actor::Pass {
   const Observed& observed;
   using Done = tl::expected<void, Trouble>;
 
-  Done WriteStatus(Object fields) const {
+  kube::Answer<Object> PatchStatus(Object fields) const {
     const Object patch{{"metadata", {{"resourceVersion", kube::ResourceVersionOf(object)}}},
                        {"status", std::move(fields)}};
-    const auto written = actor.client_->StatusPatch(DynamoClusters(), spec.namespace_, spec.name, patch);
+    return actor.client_->StatusPatch(DynamoClusters(), spec.namespace_, spec.name, patch);
+  }
+  Done WriteStatus(Object fields) const {
+    const auto written = PatchStatus(std::move(fields));
     if (!written) return Fails(written.error());
     return {};
   }
@@ -240,7 +245,7 @@ struct Actor::Pass {
         return tl::unexpected(Trouble{"PodsStarting", name + " has no IP address yet"});
       const bool ipv6 = node->pod_address.find(':') != std::string::npos;
       const std::string host = ipv6 ? "[" + node->pod_address + "]" : node->pod_address;
-      create.members.push_back({fmt::format("{}:{}", host, kPeerPort), "", 0});
+      create.members.push_back({fmt::format("{}:{}", host, kPeerPort), ZoneInRing(spec, observed, *node, nullptr), 0});
     }
     const NodeView* asked = observed.FindNode(action.node);
     if (asked == nullptr) return tl::unexpected(Trouble{"PodsStarting", action.node + " does not exist"});
@@ -249,12 +254,10 @@ struct Actor::Pass {
     return {};
   }
 
-  // A member keeps the zone that it joined with. With two zones in one rack the ring could put two replicas there.
-  // Empty: the rack has no members.
-  std::string ZoneOfRackOf(const std::string& node_id, const admin::Topology* ring) const {
+  std::string ZoneOfNewcomer(const std::string& node_id, const admin::Topology* ring) const {
     const auto joins = std::ranges::find_if(
         observed.nodes, [&](const NodeView& node) { return node.identity && node.identity->node_id == node_id; });
-    return ring == nullptr || joins == observed.nodes.end() ? "" : RingZoneOf(joins->rack, observed, *ring);
+    return ring == nullptr || joins == observed.nodes.end() ? "" : ZoneInRing(spec, observed, *joins, ring);
   }
 
   Done operator()(const AskNode& action) const {
@@ -274,7 +277,7 @@ struct Actor::Pass {
     if (action.join.empty() && action.leave.empty()) change.node_id = action.node_id;
     if (action.what == What::kReplace) change.old_id = status.operation->lost.node_id;
     change.capacity = static_cast<uint32_t>(action.capacity);
-    for (const std::string& joins : action.join) change.join.push_back({joins, ZoneOfRackOf(joins, ring), 0});
+    for (const std::string& joins : action.join) change.join.push_back({joins, ZoneOfNewcomer(joins, ring), 0});
     change.leave = action.leave;
     const auto asked = AskToChange(actor.options_.nodes, *node, id, change.node_id.empty() ? "change" : type, change);
     if (!asked) return Refuses(*node, asked.error());
@@ -355,6 +358,15 @@ struct Actor::Pass {
     const auto applied =
         ApplyCertificateStep(actor.client_, spec, status.cluster_id, action, actor.options_.generate_key);
     if (!applied) return Fails(applied.error());
+    const bool has_certificates = std::ranges::any_of(observed.certificates.value_or(CertificatesView()).uses,
+                                                      [](const UseView& use) { return use.leaf.has_value(); });
+    if (action.what == What::kMakeAuthority && has_certificates) {
+      RecordEvent("AuthorityReplaced",
+                  fmt::format("the Secret {} had no certificate authority, so there is a new one: clients must load "
+                              "ca.crt of their Secret again within {}",
+                              spec.AuthorityName(), FormatDuration(spec.client_grace_ms)),
+                  /*warning=*/true);
+    }
     if (action.what == What::kMakeNext)
       RecordEvent("AuthorityRotating", "created the next certificate authority; distributing it to the nodes");
     if (action.what == What::kPromote)
@@ -364,6 +376,17 @@ struct Actor::Pass {
     return {};
   }
   Done operator()(const SetPeerMode& action) const { return WriteStatus({{"tls", {{"peers", action.mode}}}}); }
+
+  Done operator()(const SetSecurity& action) const {
+    Object fields{{"security", ToJson(action.security)}};
+    if (!action.peer_mode.empty()) fields["tls"] = Object{{"peers", action.peer_mode}};
+    const auto written = PatchStatus(std::move(fields));
+    if (!written) return Fails(written.error());
+    if (RecordedSecurity(*written)) return {};
+    return tl::unexpected(Trouble{"DefinitionOutdated",
+                                  "the API server drops status.security: upgrade the custom resource definitions to "
+                                  "those of this operator"});
+  }
 
   tl::expected<Object, Trouble> ReadClaim(const std::string& node, const std::string& uid) const {
     auto claim = actor.client_->Get(kube::PersistentVolumeClaims(), spec.namespace_, "data-" + node);
@@ -408,20 +431,34 @@ struct Actor::Pass {
       RecordEvent(trouble.reason, "the log of restores does not follow spec.storage.retention: " + trouble.message,
                   /*warning=*/true);
     }
+    for (const GuardSecret& guard : observed.guards) {
+      if (guard.owned == action.owned) continue;
+      const auto secret = actor.client_->Get(kube::Secrets(), spec.namespace_, guard.name);
+      if (!secret) return Fails(secret.error());
+      const auto patched = actor.client_->MergePatch(kube::Secrets(), spec.namespace_, guard.name,
+                                                     RetentionPatch(*secret, action.owned));
+      if (!patched) return Fails(patched.error());
+    }
     for (const NodeView& node : observed.nodes) {
-      if (node.volume_uid.empty() || node.volume_deleting || node.volume_owned == action.owned) continue;
+      if (node.volume_uid.empty() || node.volume_deleting) continue;
+      if (node.volume_owned == action.owned && !node.volume_prunable) continue;
       const auto claim = ReadClaim(node.name, node.volume_uid);
       if (!claim) return tl::unexpected(claim.error());
-      // Keeps other owners.
-      kube::json::array owners = kube::ArrayAt(*claim, "metadata.ownerReferences");
-      const auto ours = std::ranges::remove_if(
-          owners, [this](const auto& owner) { return kube::StringAt(owner.get_object(), "uid") == spec.uid; });
-      owners.erase(ours.begin(), ours.end());
-      if (action.owned) owners.push_back(OwnerReference(spec));
-      const auto done = PatchClaim(*claim, {{"metadata", {{"ownerReferences", std::move(owners)}}}});
-      if (!done) return done;
+      if (auto done = PatchClaim(*claim, RetentionPatch(*claim, action.owned)); !done) return done;
     }
     return {};
+  }
+
+  // Keeps other owners, and options for Argo CD that the user has set.
+  Object RetentionPatch(const Object& retained, bool owned) const {
+    kube::json::array owners = kube::ArrayAt(retained, "metadata.ownerReferences");
+    const auto ours = std::ranges::remove_if(
+        owners, [this](const auto& owner) { return kube::StringAt(owner.get_object(), "uid") == spec.uid; });
+    owners.erase(ours.begin(), ours.end());
+    if (owned) owners.push_back(OwnerReference(spec));
+    Object metadata{{"resourceVersion", kube::ResourceVersionOf(retained)}, {"ownerReferences", std::move(owners)}};
+    if (kube::AnnotationOf(retained, kSyncOptionsAnnotation).empty()) metadata["annotations"] = KeepFromPruning();
+    return {{"metadata", std::move(metadata)}};
   }
 
   // The pods keep running and are adopted by the next StatefulSet.

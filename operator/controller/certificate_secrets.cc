@@ -9,6 +9,8 @@
 
 #include "common/base/text.h"
 #include "operator/cluster/objects/objects.h"
+#include "operator/cluster/spec/job.h"
+#include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/leftovers.h"
 #include "operator/controller/missing_secret.h"
 
@@ -22,6 +24,8 @@ namespace json = kube::json;
 using What = CertificateStep::What;
 
 constexpr char kRotated[] = "dynamo.internal/rotate-token";
+// Of the Secret for the client ports: when its ca.crt has got the newest authority (RFC 3339).
+constexpr char kAnnounced[] = "dynamo.internal/authority-announced";
 // Set by cert-manager on each Secret that it writes.
 constexpr char kOfCertManager[] = "cert-manager.io/certificate-name";
 
@@ -129,6 +133,41 @@ void ReadCertificatesInUse(const NodeAdminOptions& options, const Observed& obse
   }
 }
 
+// The Secrets that applications take ca.crt from.
+Answer<std::vector<std::string>> SecretsOfClients(const kube::LiveReader& reader, const ClusterSpec& spec) {
+  std::vector<std::string> names = {spec.BindingName()};
+  const auto users = reader.List(DynamoUsers(), spec.namespace_, "");
+  if (!users) return tl::unexpected(users.error());
+  for (const Object& user : users->items) {
+    if (kube::StringAt(user, "spec.cluster") == spec.name && !kube::IsBeingDeleted(user))
+      names.push_back(LoginSecretName(kube::NameOf(user)));
+  }
+  return names;
+}
+
+// For UseView::clients_behind. `secret`: that of the client ports. `authority`: the newest one, in PEM.
+Answer<std::string> WhyClientsMayLack(const kube::LiveReader& reader, const ClusterSpec& spec, const Object& secret,
+                                      const std::string& authority, WallMicros now) {
+  const WallMicros announced = kube::ParseTime(kube::AnnotationOf(secret, kAnnounced)).value_or(0);
+  const WallMicros ends = announced + static_cast<WallMicros>(spec.client_grace_ms) * 1000;
+  if (now < ends) {
+    return fmt::format("clients have until {} to load ca.crt of their Secret again; see spec.clientGracePeriod",
+                       kube::Time(ends));
+  }
+  const auto names = SecretsOfClients(reader, spec);
+  if (!names) return tl::unexpected(names.error());
+  for (const std::string& name : *names) {
+    const auto found = reader.Get(kube::Secrets(), spec.namespace_, name);
+    if (!found) return tl::unexpected(found.error());
+    const Object login = found->value_or(Object{});
+    const std::string trusted = Held(login, "ca.crt");
+    const bool is_ours = kube::LabelOf(login, kManagedByLabel) == kOperatorName;
+    if (is_ours && !trusted.empty() && trusted.find(authority) == std::string::npos)
+      return fmt::format("the Secret {} does not have the new certificate authority yet", name);
+  }
+  return std::string();
+}
+
 // Reads the certificates that nodes use and the operator does not write.
 Answer<void> ReadExternalCertificates(const kube::LiveReader& reader, const ClusterSpec& spec, CertificatesView* view) {
   std::vector<ExternalCertificate> all;
@@ -194,8 +233,11 @@ struct SecretWriter {
     for (auto& field : data) {
       if (field.value().is_string()) field.value() = Base64Encode(std::string(field.value().get_string()));
     }
-    Object metadata = before.empty() ? Metadata(spec, name) : Object{};
-    if (!annotations.empty()) metadata["annotations"] = std::move(annotations);
+    Object metadata;
+    if (before.empty()) metadata = name == spec.AuthorityName() ? RetainedMetadata(spec, name) : Metadata(spec, name);
+    for (const auto& [key, value] : annotations) {
+      metadata.emplace("annotations", Object{}).first->value().get_object()[key] = value;
+    }
     Object secret{{"metadata", std::move(metadata)}, {"data", std::move(data)}};
     if (before.empty()) {
       secret["apiVersion"] = "v1", secret["kind"] = "Secret", secret["type"] = type;
@@ -238,6 +280,8 @@ struct SecretWriter {
     const std::string now = Held(authority, "tls.crt"), next = Held(authority, "next.crt");
     Object data, annotations;
     if (step.what == What::kTrustNext) data["ca.crt"] = Bundle({next, now, Held(there, "ca.crt")});
+    if (step.what == What::kTrustNext && step.use == CertificateUse::kClient)
+      annotations[kAnnounced] = kube::Time(Now());
     if (step.what == What::kDropOld) data["ca.crt"] = now;
     if (step.what == What::kIssue) {
       // Keeps the CA certificates that are trusted already, because nodes still use certificates
@@ -288,8 +332,15 @@ Answer<std::optional<CertificatesView>> ReadCertificates(const kube::LiveReader&
   for (const CertificateUse use : uses) {
     const auto found = reader.Get(kube::Secrets(), spec.namespace_, SecretOf(spec, use));
     if (!found) return tl::unexpected(found.error());
-    view.uses.push_back(ReadUse(found->value_or(Object{}), authority, spec, cluster_id, use));
-    rotates = rotates || view.uses.back().trusted.size() != 1 || view.uses.back().signed_by.empty();
+    const Object secret = found->value_or(Object{});
+    UseView& read = view.uses.emplace_back(ReadUse(secret, authority, spec, cluster_id, use));
+    rotates = rotates || read.trusted.size() != 1 || read.signed_by.empty();
+    const std::optional<CertificateFacts>& newest = view.next ? view.next : view.authority;
+    if (use != CertificateUse::kClient || !read.leaf || !newest || read.signed_by == newest->id) continue;
+    auto behind =
+        WhyClientsMayLack(reader, spec, secret, Held(authority, view.next ? "next.crt" : "tls.crt"), observed.now);
+    if (!behind) return tl::unexpected(behind.error());
+    read.clients_behind = std::move(*behind);
   }
   if (rotates) ReadCertificatesInUse(nodes, observed, &view);
   if (const auto looked = ReadExternalCertificates(reader, spec, &view); !looked) return tl::unexpected(looked.error());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "operator/cluster/plan/plan_security.h"
 #include "operator/cluster/plan/plan_shared.h"
 #include "operator/cluster/report.h"
 #include "operator/cluster/spec/quantity.h"
@@ -154,6 +155,7 @@ std::optional<ReconcileResult> ClusterReconciler::Step(const std::string& namesp
   auto spec = ParseSpec(*object);
   if (!spec) return Stuck(*object, *status, {"SpecInvalid", spec.error().message});
   spec->tls_peer_mode = status->tls_peer_mode;
+  spec->Use(ReachedSecurity(*spec, *status));
   spec->cluster_domain = options_.cluster_domain;
   if (!spec->refused) spec->refused = once->refused;
   if (!spec->service_refused) spec->service_refused = once->service_refused;
@@ -235,8 +237,10 @@ std::optional<ReconcileResult> ClusterReconciler::StepOf(const Object& object, c
     const bool lacks_owners =
         observed->safety &&
         std::ranges::any_of(observed->safety->partitions, [](const auto& each) { return each.ready < each.owners; });
+    const bool awaits_clients =
+        IsClosing(spec, status) && std::ranges::none_of(observed->nodes, &NodeView::cannot_close);
     // What has changed since the beginning may not have been seen. Secrets are not watched.
-    if (calm.changes == once->changes && !awaits_nodes && !lacks_owners && fault.empty()) {
+    if (calm.changes == once->changes && !awaits_nodes && !awaits_clients && !lacks_owners && fault.empty()) {
       calm.binding = status.ring_epoch > 0 ? spec.BindingName() : "";
       calm.binding_seen = client_->clock()->Now();
       const Duration until_due = std::chrono::milliseconds(

@@ -102,6 +102,7 @@ Answer<KubeNodeView> KubeNodeOfPod(const kube::LiveReader& reader, const Cluster
   if (!node) return tl::unexpected(node.error());
   if (!*node) return kube_node;
   kube_node.id = StringAt(**node, kKubeNodeId);
+  kube_node.zone = kube::LabelOf(**node, kZoneLabel);
   const auto rack = std::ranges::find(spec.racks, pod->rack, &RackSpec::name);
   if (rack == spec.racks.end() || rack->zone.empty() || kube::LabelOf(**node, kZoneLabel) == rack->zone)
     return kube_node;
@@ -161,7 +162,8 @@ std::string KubeNodeIdOf(const ClusterStatus& status, const std::string& node, c
 Answer<void> ReadKubeNodes(const kube::LiveReader& reader, const ClusterSpec& spec, const ClusterStatus& status,
                            Observed* observed) {
   for (NodeView& node : observed->nodes) {
-    if (!node.expected || node.volume_name.empty()) continue;
+    // A ring that is being formed needs only the zones, and no volume can be lost yet.
+    if (!node.expected || node.volume_name.empty() || (status.ring_epoch == 0 && !node.identity)) continue;
     if (!node.identity && !node.pod_address.empty()) {
       const auto placed = KubeNodeOfPod(reader, spec, &node);
       if (!placed && placed.error().kind != kube::ApiError::Kind::kForbidden) return tl::unexpected(placed.error());

@@ -28,12 +28,20 @@ const kube::Object& NodeContainerOf(const kube::Object& pod) {
   return none;
 }
 
-bool NeedsEncryption(const std::vector<ClientAccess>& pods, const std::vector<ClientAccess>& templates) {
+// `announced`: the pods will need TLS.
+bool NeedsEncryption(const std::vector<ClientAccess>& pods, bool announced) {
   const auto plain = std::ranges::count(pods, "", &ClientAccess::tls_secret);
   const auto strict = std::ranges::count(pods, true, &ClientAccess::needs_tls);
   if (plain > 0) return strict >= plain;
   // Clients can go first if every pod has a certificate.
-  return strict > 0 || std::ranges::any_of(templates, &ClientAccess::needs_tls);
+  return strict > 0 || announced;
+}
+
+// A pod without users refuses the login of a Redis client.
+bool GivesLogin(const std::vector<ClientAccess>& pods, const std::vector<ClientAccess>& templates) {
+  return std::ranges::count(pods, "", &ClientAccess::users_secret) == 0 ||
+         std::ranges::any_of(pods, &ClientAccess::DemandsLogin) ||
+         std::ranges::any_of(templates, &ClientAccess::DemandsLogin);
 }
 
 // Empty: none has one.
@@ -61,7 +69,8 @@ ClientAccess ClientAccessOf(const kube::Object& pod) {
   if (tls == "optional" || tls == "required") out.tls_secret = SecretOfVolume(pod, kClientTlsVolume);
   if (!VariableOf(pod, kUsersFileVariable).empty()) out.users_secret = SecretOfVolume(pod, kUsersVolume);
   out.refuses_plaintext = tls == "required";
-  out.needs_tls = out.refuses_plaintext || !out.users_secret.empty();  // Nodes take no password in plaintext.
+  out.closing = VariableOf(pod, kClosingVariable) == "true";
+  out.needs_tls = out.refuses_plaintext || out.DemandsLogin();  // Nodes take no password in plaintext.
   for (const kube::json::value& port : kube::ArrayAt(NodeContainerOf(pod), "ports")) {
     const std::string name = kube::StringAt(port.get_object(), "name");
     if (IsOptionalApi(name)) out.ports[name] = static_cast<int>(kube::IntAt(port.get_object(), "containerPort"));
@@ -91,13 +100,18 @@ kube::Answer<ClientsView> ReadClients(const kube::LiveReader& reader, const Clus
     pods.push_back({tls ? spec.ClientSecretName() : "", spec.auth_users_secret, !spec.auth_users_secret.empty(),
                     spec.ClientPorts(), spec.tls_clients == ClusterSpec::ClientTls::kRequired});
   }
-  view.encrypted = NeedsEncryption(pods, templates);
-  view.refuses_plaintext = std::ranges::any_of(pods, &ClientAccess::refuses_plaintext);
-  view.has_users = std::ranges::any_of(pods, [](const ClientAccess& pod) { return !pod.users_secret.empty(); });
+  const bool all_have_tls = std::ranges::count(pods, "", &ClientAccess::tls_secret) == 0;
+  const bool gives_login = GivesLogin(pods, templates);
+  const bool announces_tls = spec.announces_tls && !spec.refused;
+  view.encrypted =
+      NeedsEncryption(pods, announces_tls || gives_login || std::ranges::any_of(templates, &ClientAccess::needs_tls));
+  view.refuses_plaintext =
+      std::ranges::any_of(pods, &ClientAccess::refuses_plaintext) || (announces_tls && all_have_tls);
+  view.has_users = gives_login;
   for (const auto& [api, usual] : kOptionalApis) {
     std::set<int> ports;
     for (ClientAccess& pod : pods) ports.insert(pod.ports[std::string(api)]);
-    // Users get access keys once the binding has the endpoint, and a pod without the port may not know such keys.
+    // Without the endpoint an SDK turns to AWS, so the Secrets have it only if every pod has the port.
     if (ports.size() == 1 || (api == "dynamodb" && ports.contains(0))) view.ports.emplace(api, *ports.begin());
   }
   for (const auto* all : {&pods, &templates}) {
@@ -114,11 +128,15 @@ kube::Answer<ClientsView> ReadClients(const kube::LiveReader& reader, const Clus
   }
   std::string users = CommonUsersSecret(pods);
   if (users.empty()) users = CommonUsersSecret(templates);
-  if (users.empty() || !view.encrypted) return view;
+  if (!gives_login) return view;
   const auto secret = reader.Get(kube::Secrets(), spec.namespace_, users);
   if (!secret) return tl::unexpected(secret.error());
-  view.username = Held(secret->value_or(kube::Object{}), "username");
-  view.password = Held(secret->value_or(kube::Object{}), "password");
+  for (const char* field : {"username", "password", kAwsKeyIdField, kAwsSecretField}) {
+    std::string value = Held(secret->value_or(kube::Object{}), field);
+    if (!value.empty()) view.login[field] = std::move(value);
+  }
+  // Nodes take no password in plaintext.
+  if (!view.encrypted) view.login.erase("username"), view.login.erase("password");
   return view;
 }
 

@@ -27,7 +27,7 @@ constexpr size_t kErrorBytesMax = 16 << 10, kTopologyTextBytesMax = 4 << 10;
 
 size_t AnswerBytesMax(std::string_view path) {
   // All nodes of a cluster are asked for these at once.
-  if (path == "/identity" || path == "/disk") return 16 << 10;
+  if (path == "/identity" || path == "/disk" || path == "/clients") return 16 << 10;
   // A topology of 1,000 members and 4,096 partitions that move has less than 1 MiB.
   if (path == "/topology" || path == "/hints") return 2 << 20;
   return 4 << 20;
@@ -154,6 +154,16 @@ void AskNodesAbout(const NodeAdminOptions& options, std::vector<NodeView>* nodes
       std::swap(node, whole);
     }
     if (node != nullptr) KeepOwnPart(node);
+  });
+}
+
+void AskForUnsecuredClients(const NodeAdminOptions& options, std::vector<NodeView>* nodes) {
+  ParallelFor(options, nodes->size(), [&](size_t i) {
+    NodeView& node = (*nodes)[i];
+    if (!node.identity) return;
+    auto clients = options.connect(node, options.timeout).GetUnsecuredClients();
+    node.cannot_close = !clients && clients.error().code == Errc::kNotFound;
+    if (clients) node.unsecured = *std::move(clients);
   });
 }
 

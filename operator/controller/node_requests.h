@@ -46,6 +46,9 @@ void AskNodesAbout(const NodeAdminOptions& options, std::vector<NodeView>* nodes
 // Leaves of the node's topology the version, the hash, the running change and the node's own state as a member.
 void KeepOwnPart(NodeView* node);
 
+// Fills in NodeView::unsecured or cannot_close of the nodes that have responded.
+void AskForUnsecuredClients(const NodeAdminOptions& options, std::vector<NodeView>* nodes);
+
 // Number of ready owners of each partition. `without`: IDs of nodes that are assumed to be down.
 std::optional<admin::Safety> AskForSafety(const NodeAdminOptions& options, const NodeView& node,
                                           const std::vector<std::string>& without);

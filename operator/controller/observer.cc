@@ -12,6 +12,8 @@
 #include "common/base/small_file.h"
 #include "operator/cluster/objects/drift.h"
 #include "operator/cluster/objects/template_hash.h"
+#include "operator/cluster/placement.h"
+#include "operator/cluster/plan/plan_security.h"
 #include "operator/cluster/plan/plan_shared.h"
 #include "operator/cluster/plan/planner.h"
 #include "operator/cluster/spec/job.h"
@@ -187,6 +189,7 @@ void ReadPod(const Object& pod, NodeView* node) {
   node->peer_mode = VariableOf(pod, "DYNAMO_TLS_PEER");
   node->asks_for_token = !VariableOf(pod, kAdminTokenVariable).empty();
   node->clients = ClientAccessOf(pod);
+  node->pod_needs_own_machine = NeedsOwnMachine(pod);
   node->trouble = TroubleOf(pod);
   node->pod_awaits = AwaitedBy(pod);
   node->pod_node_ready = std::ranges::any_of(ArrayAt(pod, "status.containerStatuses"), [](const json::value& each) {
@@ -215,6 +218,8 @@ RackView ReadRack(const std::string& name, const Object& set) {
     }
   }
   rack.clients = ClientAccessOfTemplate(set);
+  const json::value* pod = kube::Find(set, "spec.template");
+  rack.needs_own_machines = pod != nullptr && pod->is_object() && NeedsOwnMachine(pod->get_object());
   rack.template_current = kube::IntAt(set, "status.observedGeneration") >= kube::IntAt(set, "metadata.generation");
   return rack;
 }
@@ -475,8 +480,8 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   input.cert_manager = observed.cert_manager;
   input.openshift = observed.openshift;
   input.client_authorities = observed.clients.authorities;
-  input.username = observed.clients.username;
-  input.password = observed.clients.password;
+  input.login = observed.clients.login;
+  input.needs_own_machines = NeedsOwnMachines(spec, status, observed);
   if (observed.clients.known) input.encrypted = observed.clients.encrypted;
   input.ports_in_use = observed.clients.ports;
   input.refuses_plaintext = observed.clients.refuses_plaintext;
@@ -555,7 +560,11 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
     for (NodeView& node : observed.nodes) node.admin_token = valid.value_or("");
   }
   AskNodesAbout(options.nodes, &observed.nodes);
+  if (IsClosing(spec, status)) AskForUnsecuredClients(options.nodes, &observed.nodes);
   NoteTroubleOfRunningPods(spec, &observed);
+  auto guards = ReadGuardSecrets(reader, spec);
+  if (!guards) return tl::unexpected(guards.error());
+  observed.guards = std::move(*guards);
   auto certificates = ReadCertificates(reader, spec, status.cluster_id, options.nodes, observed);
   if (!certificates) return tl::unexpected(certificates.error());
   observed.certificates = std::move(*certificates);
@@ -576,10 +585,8 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
   AskForSafetyOf(options.nodes, spec, status, &observed);
   AskForRepairOf(options.nodes, status, &observed);
   if (spec.IsSite()) observed.sites = AskForSites(options.nodes, observed.ReadyMemberExcept({}));
-  if (status.ring_epoch > 0) {
-    if (const auto looked = ReadKubeNodes(reader, spec, status, &observed); !looked)
-      return tl::unexpected(looked.error());
-  }
+  if (const auto looked = ReadKubeNodes(reader, spec, status, &observed); !looked)
+    return tl::unexpected(looked.error());
 
   const auto leftovers = FindLeftovers(reader, spec, observed);
   if (!leftovers) return tl::unexpected(leftovers.error());

@@ -12,8 +12,10 @@
 #include "common/base/bytes.h"
 #include "common/base/text.h"
 #include "common/kube/live_reader.h"
+#include "common/users/secrets_folder.h"
 #include "common/users/users.h"
 #include "common/users/users_reloader.h"
+#include "operator/cluster/objects/objects.h"
 #include "operator/cluster/spec/job.h"
 #include "operator/cluster/spec/spec.h"
 #include "operator/controller/certificate_secrets.h"
@@ -42,15 +44,10 @@ std::string AccessKeyIdOf(const std::string& user, const std::string& secret) {
   return "DYNA" + ToHex(Sha256Of(user + '/' + secret).substr(0, 16));
 }
 
-Object SecretOf(const Object& owner, const kube::Resource& resource, const std::string& name, const char* type,
-                Object data) {
+Object SecretOf(Object metadata, const char* type, Object data) {
   return {{"apiVersion", "v1"},
           {"kind", "Secret"},
-          {"metadata",
-           {{"name", name},
-            {"namespace", kube::NamespaceOf(owner)},
-            {"labels", {{kManagedByLabel, kOperatorName}}},
-            {"ownerReferences", OwnedBy(owner, resource)}}},
+          {"metadata", std::move(metadata)},
           {"type", type},
           {"data", std::move(data)}};
 }
@@ -61,11 +58,40 @@ bool IsOwner(const Object& owner, const Object& object) {
   });
 }
 
+bool WantsLogins(const Object& cluster) {
+  return kube::BoolAt(cluster, "spec.auth.enabled") || !kube::BoolAt(cluster, "spec.insecure");
+}
+
 // Why the cluster does not take its users from resources; empty: it does.
 std::string WhyUsersAreElsewhere(const Object& cluster) {
-  if (!kube::BoolAt(cluster, "spec.auth.enabled")) return "spec.auth.enabled of the cluster is false";
+  if (!WantsLogins(cluster)) return "spec.insecure of the cluster is true, and spec.auth.enabled is not";
   if (StringAt(cluster, "spec.auth.usersSecret").empty()) return "";
   return "spec.auth.usersSecret of the cluster names a Secret with other users";
+}
+
+// Whether the cluster has clients that need no login. Otherwise a new user with all grants would give the pods that
+// mount the binding Secret more than they have.
+bool IsOpenToClients(const Object& cluster) {
+  if (kube::IntAt(cluster, "status.ring.epoch") == 0) return false;
+  const std::optional<Security> recorded = RecordedSecurity(cluster);
+  return recorded ? recorded->logins != Mode::kRequired : !kube::BoolAt(cluster, "spec.auth.enabled");
+}
+
+bool IsBuiltIn(const UserEntry* user) { return user != nullptr && user->uid == kBuiltInUid; }
+
+// As the data of a Secret.
+Object FirstLoginOf(const std::string& password, const std::string& key_secret) {
+  Object login{{"username", Base64Encode(secrets_folder::kFirstUser)}, {"password", Base64Encode(password)}};
+  if (key_secret.empty()) return login;
+  login[kAwsKeyIdField] = Base64Encode(AccessKeyIdOf(secrets_folder::kFirstUser, key_secret));
+  login[kAwsSecretField] = Base64Encode(key_secret);
+  return login;
+}
+
+kube::json::array AllGrants() {
+  kube::json::array permissions;
+  for (const std::string_view name : AllPermissionNames()) permissions.emplace_back(name);
+  return {Object{{"permissions", std::move(permissions)}, {"on", "any"}}};
 }
 
 bool IsReadyAsItIs(const Object& user) {
@@ -105,7 +131,11 @@ Answer<Object> UserReconciler::OwnSecret(const Object& owner, const std::string&
 // The address is copied to Secrets that the authors of the DynamoUsers can read, so it must be the cluster's own.
 Answer<UserReconciler::Binding> UserReconciler::BindingOf(const Object& cluster) {
   auto own = OwnSecret(cluster, kube::NameOf(cluster) + "-binding", "uri");
-  if (own) return Binding{std::move(*own), ""};
+  if (own && own->empty()) {
+    const Result<ClusterSpec> spec = ParseSpec(cluster);
+    return Binding{{}, "", spec && spec->ClientPorts().contains("dynamodb")};
+  }
+  if (own) return Binding{*own, "", !Held(*own, kAwsEndpointField).empty()};
   if (own.error().kind != kube::ApiError::Kind::kInvalid) return tl::unexpected(own.error());
   return Binding{{{"data", Object{}}}, own.error().message};
 }
@@ -144,16 +174,16 @@ Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, 
   return Password{current, {"SecretMissing", fmt::format("the Secret {} has no password in {}{}", name, key, stays)}};
 }
 
-Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& before, const Object& binding,
+Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& before, const Binding& binding,
                                           const Password& password) {
   Object data{{"username", Base64Encode(kube::NameOf(user))}, {"password", Base64Encode(password.text)}};
   // A cluster has no binding until its ring is formed. The earlier address stays for so long.
-  const Object& address = binding.empty() ? before : binding;
+  const Object& address = binding.secret.empty() ? before : binding.secret;
   for (const char* field : {"type", "uri", "host", "port", "pbPort", "redisPort", "ca.crt", kAwsEndpointField,
                             kAwsStreamsEndpointField, "AWS_REGION", "AWS_DEFAULT_REGION"}) {
     if (const std::string value = Held(address, field); !value.empty()) data[field] = Base64Encode(value);
   }
-  if (std::string secret = Held(before, kAwsSecretField); !secret.empty() || data.contains(kAwsEndpointField)) {
+  if (std::string secret = Held(before, kAwsSecretField); !secret.empty() || binding.has_tables) {
     // Both are in one Secret, so they leak together.
     if (secret.empty() || password.text != Held(before, "password")) secret = DrawAccessKey().secret;
     data[kAwsKeyIdField] = Base64Encode(AccessKeyIdOf(kube::NameOf(user), secret));
@@ -161,32 +191,35 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
   }
   const kube::json::value* had = kube::Find(before, "data");
   if (had != nullptr && *had == kube::json::value(data) && IsOwner(user, before)) return before;
-  Object login =
-      SecretOf(user, DynamoUsers(), LoginSecretName(kube::NameOf(user)), "servicebinding.io/dynamo", std::move(data));
+  Object login = SecretOf({{"name", LoginSecretName(kube::NameOf(user))},
+                           {"namespace", kube::NamespaceOf(user)},
+                           {"labels", {{kManagedByLabel, kOperatorName}}},
+                           {"ownerReferences", OwnedBy(user, DynamoUsers())}},
+                          "servicebinding.io/dynamo", std::move(data));
   const std::string source = password.source.empty() ? kube::AnnotationOf(before, kSourceAnnotation) : password.source;
   if (!source.empty()) login["metadata"].get_object()["annotations"] = Object{{kSourceAnnotation, source}};
   return client_->Apply(kube::Secrets(), login);
 }
 
-Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Object& binding, UserTable* table,
+Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Binding& binding,
+                                                      const Object& inherited, UserTable* table,
                                                       Duration* hash_time_left) {
   const std::string name = kube::NameOf(user);
   const UserEntry* const last = table->Find(name);
-  const bool has_tables =
-      binding.empty() ? last != nullptr && !last->access_keys.empty() : !Held(binding, kAwsEndpointField).empty();
   const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
   const Object limits = LimitsForNodes(user);
 
   // Grants can be withdrawn also while the password or the Secret cannot be had.
   if (last != nullptr) {
     UserEntry regranted = *last;
-    if (!has_tables) regranted.access_keys.clear();
     regranted.grants = grants;
     if (const Status taken = table->Set(std::move(regranted)); !taken)
       log_.Debug("grants_refused user={} error={}", kube::KeyOf(user), Quoted(taken.error().message));
   }
-  const auto before = OwnSecret(user, LoginSecretName(name), "username");
+  auto before = OwnSecret(user, LoginSecretName(name), "username");
   if (!before) return tl::unexpected(before.error());
+  if (before->empty() && IsBuiltIn(table->Find(name)))
+    before = Object{{"data", FirstLoginOf(Held(inherited, "password"), Held(inherited, kAwsSecretField))}};
   const auto password = PasswordOf(user, *before);
   if (!password) return tl::unexpected(password.error());
   if (password->text.empty()) {
@@ -204,7 +237,7 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   entry.password_hash = same_login ? known->password_hash : ToText(stand_in);
   entry.grants = grants;
   entry.limits = limits;
-  if (const std::string secret = Held(*login, kAwsSecretField); has_tables && !secret.empty())
+  if (const std::string secret = Held(*login, kAwsSecretField); !secret.empty())
     entry.access_keys.push_back(Object{{"id", AccessKeyIdOf(name, secret)}, {"secret", secret}});
   const auto refusal = [](const Error& error) {
     return Verdict{error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", error.message};
@@ -234,18 +267,55 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   return taken ? verdict : refusal(taken.error());
 }
 
-Answer<void> UserReconciler::WriteUsers(const Object& cluster, const Object& before, const UserTable& table) {
-  const std::string file = table.File(), notes = table.Notes();
-  if (Held(before, kUsersField) == file && Held(before, kHashesField) == notes && IsOwner(cluster, before)) return {};
+Answer<Object> UserReconciler::AdmitFirstUser(const Object& cluster, const Object& before,
+                                              const std::vector<Object>& users, UserTable* table) {
+  const std::string name = secrets_folder::kFirstUser;
+  const bool gets_one = before.empty() || IsOpenToClients(cluster);
+  std::string password = Held(before, "password");
+  std::string key_secret = Held(before, kAwsSecretField);
+  const UserEntry* known = table->Find(name);
+
+  const auto resource = std::ranges::find(users, name, kube::NameOf);
+  if (resource != users.end()) {
+    if (password.empty() && !gets_one) return Object{};
+    const auto own = OwnSecret(*resource, LoginSecretName(name), "username");
+    if (!own && !IsRefused(own.error())) return tl::unexpected(own.error());
+    if (own && !own->empty()) return FirstLoginOf(Held(*own, "password"), Held(*own, kAwsSecretField));
+    return password.empty() ? Object{} : FirstLoginOf(password, key_secret);
+  }
+
+  if (!IsBuiltIn(known) && !gets_one) return Object{};
+  if (!IsBuiltIn(known) || password.empty() || key_secret.empty()) {
+    password = DrawSecret();
+    key_secret = DrawSecret();
+  }
+  UserEntry entry{name, "", AllGrants(), kBuiltInUid, ToHex(Sha256Of(password + key_secret).substr(0, 8))};
+  entry.access_keys.push_back(Object{{"id", AccessKeyIdOf(name, key_secret)}, {"secret", key_secret}});
+  const bool same_login = known != nullptr && known->login_version == entry.login_version;
+  entry.password_hash = same_login ? known->password_hash : ToText(hash_(password, NewSalt(), hash_iterations_));
+  if (const Status taken = table->Set(std::move(entry)); !taken) return kube::Invalid(taken.error().message);
+  return FirstLoginOf(password, key_secret);
+}
+
+Answer<void> UserReconciler::WriteUsers(const Object& cluster, const Object& before, const UserTable& table,
+                                        Object first_login) {
+  Object data = std::move(first_login);
+  data[kUsersField] = Base64Encode(table.File());
+  data[kHashesField] = Base64Encode(table.Notes());
+  ClusterSpec names;
+  names.name = kube::NameOf(cluster);
+  names.namespace_ = kube::NamespaceOf(cluster);
+  const kube::json::value* had = kube::Find(before, "data");
+  const bool is_labelled = kube::LabelOf(before, "app.kubernetes.io/instance") == names.name;
+  if (had != nullptr && *had == kube::json::value(data) && is_labelled) return {};
   const auto written = client_->Apply(
-      kube::Secrets(), SecretOf(cluster, DynamoClusters(), UsersSecretName(kube::NameOf(cluster)), "Opaque",
-                                {{kUsersField, Base64Encode(file)}, {kHashesField, Base64Encode(notes)}}));
+      kube::Secrets(), SecretOf(RetainedMetadata(names, UsersSecretName(names.name)), "Opaque", std::move(data)));
   return written ? Answer<void>() : tl::unexpected(written.error());
 }
 
 Answer<bool> UserReconciler::AreUsersMounted(const Object& cluster) {
   const std::string name = kube::NameOf(cluster), secret = UsersSecretName(name);
-  if (kube::BoolAt(cluster, "spec.auth.enabled") && StringAt(cluster, "spec.auth.usersSecret") == secret) return false;
+  if (WantsLogins(cluster) && StringAt(cluster, "spec.auth.usersSecret") == secret) return false;
   const auto own = OwnSecret(cluster, secret, kHashesField);
   if (!own && own.error().kind != kube::ApiError::Kind::kInvalid) return tl::unexpected(own.error());
   if (!own || own->empty()) return false;
@@ -271,7 +341,7 @@ Answer<bool> UserReconciler::Readdress(const std::vector<Object>& users, const O
     if (!before || before->empty()) continue;
     any = true;
     if (binding->secret.empty()) continue;
-    const auto written = WriteLogin(user, *before, binding->secret, {Held(*before, "password")});
+    const auto written = WriteLogin(user, *before, *binding, {Held(*before, "password")});
     if (!written && !IsRefused(written.error())) return tl::unexpected(written.error());
   }
   return any;
@@ -354,8 +424,11 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   std::vector<Answer<Verdict>> verdicts;
   verdicts.reserve(users.size());
   Duration hash_time_left = kHashTimeOfAPass;
-  for (const Object& user : users) verdicts.push_back(Admit(user, binding->secret, &table, &hash_time_left));
-  if (const auto written = WriteUsers(*cluster, *before, table); !written) return fail_all(written.error());
+  for (const Object& user : users) verdicts.push_back(Admit(user, *binding, *before, &table, &hash_time_left));
+  auto first_login = AdmitFirstUser(*cluster, *before, users, &table);
+  if (!first_login) return fail_all(first_login.error());
+  if (const auto written = WriteUsers(*cluster, *before, table, *std::move(first_login)); !written)
+    return fail_all(written.error());
 
   const auto is_new = [&](size_t i) {
     return verdicts[i] && verdicts[i]->reason == "Ready" && (verdicts[i]->login_changed || !IsReadyAsItIs(users[i]));

@@ -4,6 +4,10 @@
 // of one user holds up another. A new or changed user is Ready once the nodes have read a file with it, and no user is
 // Ready while no node runs or one runs without that file. The file is kept up to date as long as a pod mounts it,
 // whatever the spec says.
+//
+// A cluster that gets its first users also gets the user `app`, with all grants. Its login is kept beside the file,
+// from where it reaches the binding Secret. A DynamoUser of that name takes the login over, and removes it when it is
+// deleted.
 #pragma once
 
 #include <functional>
@@ -52,20 +56,27 @@ class UserReconciler final : public kube::Reconciler {
   };
 
   struct Binding {
-    kube::Object secret;  // Empty: the cluster has none yet.
-    std::string taken;    // Why `secret` has no address; empty: it is the cluster's.
+    kube::Object secret;      // Empty: the cluster has none yet.
+    std::string taken;        // Why `secret` has no address; empty: it is the cluster's.
+    bool has_tables = false;  // The cluster has the port for DynamoDB clients, or will have it once it is formed.
   };
 
   NextPass Pass(const std::string& namespace_, const std::string& name);
   // Puts the user into the table, as far as that is possible. Hashing a password is charged to `hash_time_left`.
-  kube::Answer<Verdict> Admit(const kube::Object& user, const kube::Object& binding, UserTable* table,
-                              Duration* hash_time_left);
+  // `inherited`: a Secret whose password and access key the user keeps, if it has no Secret of its own yet.
+  kube::Answer<Verdict> Admit(const kube::Object& user, const Binding& binding, const kube::Object& inherited,
+                              UserTable* table, Duration* hash_time_left);
+  // Call it after Admit. Returns the fields of the login of `app` for the Secret of users, which was `before`; empty:
+  // the cluster offers none.
+  kube::Answer<kube::Object> AdmitFirstUser(const kube::Object& cluster, const kube::Object& before,
+                                            const std::vector<kube::Object>& users, UserTable* table);
   // `login`: the user's Secret, whose password stays if the wanted one cannot be had.
   kube::Answer<Password> PasswordOf(const kube::Object& user, const kube::Object& login);
   // The Secret that the user's application mounts; created or brought up to date.
-  kube::Answer<kube::Object> WriteLogin(const kube::Object& user, const kube::Object& before,
-                                        const kube::Object& binding, const Password& password);
-  kube::Answer<void> WriteUsers(const kube::Object& cluster, const kube::Object& before, const UserTable& table);
+  kube::Answer<kube::Object> WriteLogin(const kube::Object& user, const kube::Object& before, const Binding& binding,
+                                        const Password& password);
+  kube::Answer<void> WriteUsers(const kube::Object& cluster, const kube::Object& before, const UserTable& table,
+                                kube::Object first_login);
   // The Secret, or an empty object. kInvalid: it is not the owner's.
   kube::Answer<kube::Object> OwnSecret(const kube::Object& owner, const std::string& name, const char* field);
   // Whether a pod has the users of this reconciler, or will have them when it starts again.

@@ -5,6 +5,8 @@
 
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/spec/quantity.h"
+#include "operator/cluster/spec/user_spec.h"
+#include "operator/controller/leftovers.h"
 
 namespace dynamo::op {
 namespace {
@@ -38,6 +40,9 @@ void ReadVolume(const Object& claim, const std::string& cluster_uid, NodeView* n
   node->volume_unfilled = kube::AnnotationOf(claim, kUnfilledAnnotation);
   node->volume_class = StringAt(claim, "spec.storageClassName");
   node->volume_owned = OwnedBy(claim, cluster_uid);
+  // Before it is bound, Kubernetes itself is changing the claim.
+  node->volume_prunable =
+      node->volume_bound && !node->volume_deleting && kube::AnnotationOf(claim, kSyncOptionsAnnotation).empty();
   for (const json::value& item : ArrayAt(claim, "status.conditions")) {
     const Object& condition = item.get_object();
     if (StringAt(condition, "status") != "True") continue;
@@ -46,6 +51,22 @@ void ReadVolume(const Object& claim, const std::string& cluster_uid, NodeView* n
     if (type != "FileSystemResizePending") continue;
     node->volume_pending_since = kube::ParseTime(StringAt(condition, "lastTransitionTime")).value_or(0);
   }
+}
+
+kube::Answer<std::vector<GuardSecret>> ReadGuardSecrets(const kube::LiveReader& reader, const ClusterSpec& spec) {
+  std::vector<std::string> in_use;
+  if (spec.tls_peers == ClusterSpec::PeerTls::kOperatorManaged || spec.OwnsClientSecret())
+    in_use.push_back(spec.AuthorityName());
+  if (spec.admin_token) in_use.push_back(spec.AdminSecretName());
+  if (spec.auth_by_resources) in_use.push_back(UsersSecretName(spec.name));
+  std::vector<GuardSecret> guards;
+  for (const std::string& name : in_use) {
+    const auto found = reader.Get(kube::Secrets(), spec.namespace_, name);
+    if (!found) return tl::unexpected(found.error());
+    const Object secret = found->value_or(Object{});
+    if (BelongsTo(secret, spec) && !kube::IsBeingDeleted(secret)) guards.push_back({name, IsOwnedBy(secret, spec)});
+  }
+  return guards;
 }
 
 kube::Answer<void> ReadStorageClasses(const kube::LiveReader& reader, const ClusterSpec& spec, Observed* observed) {

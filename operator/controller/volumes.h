@@ -16,4 +16,7 @@ void ReadVolume(const kube::Object& claim, const std::string& cluster_uid, NodeV
 // are reported in `classes_forbidden`.
 kube::Answer<void> ReadStorageClasses(const kube::LiveReader& reader, const ClusterSpec& spec, Observed* observed);
 
+// Those that exist and belong to the cluster.
+kube::Answer<std::vector<GuardSecret>> ReadGuardSecrets(const kube::LiveReader& reader, const ClusterSpec& spec);
+
 }  // namespace dynamo::op

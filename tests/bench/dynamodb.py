@@ -17,9 +17,8 @@ from collections.abc import Callable, Iterator, Sequence
 import tables
 from harness import dynamodb_peers
 from harness.dynamodb_client import DYNAMODB_PORT, WITH_DYNAMODB, Json, TableClient, stream_of
-from harness.dynamodb_libraries import SECRET, require_signatures
 from harness.nodes import HTTP_PORT, Cluster, wait_until
-from stores import CONDITIONAL, KEYS, Setup, Store, measured
+from stores import CONDITIONAL, KEYS, Setup, Store, close, measured
 
 TABLE, INDEX = "bench", "by-sk"
 BUDGET_MIB = 512
@@ -33,17 +32,16 @@ def build_index(node: TableClient) -> None:
 
 @contextlib.contextmanager
 def table(
-    setup: Setup, arguments: Sequence[str] = (), signed: bool = False, indexed: bool = False, options: Sequence[str] = (), nodes: int = 3
+    setup: Setup, arguments: Sequence[str] = (), closed: bool = False, indexed: bool = False, options: Sequence[str] = (), nodes: int = 3
 ) -> Iterator[Store]:
     with Cluster(setup.binaries, setup.addresses(nodes), options=[*WITH_DYNAMODB, *setup.options, *options]) as cluster:
         node = TableClient(cluster.nodes[0].address)
         node.create_table(TABLE, pk="S", sk="S")
         if indexed:
             build_index(node)
-        if signed:
-            require_signatures(cluster)
-            (secret := cluster.nodes[0].data_directory.parent / "secret").write_text(SECRET)
-            arguments = [*arguments, "--user", "app", "--password-file", str(secret)]
+        if closed:
+            login = close(cluster, "--tls-client", "optional")
+            arguments = [*arguments, "--user", (login / "AWS_ACCESS_KEY_ID").read_text(), "--password-file", f"{login}/AWS_SECRET_ACCESS_KEY"]
         store = measured(setup, cluster.nodes, "dynamodb")
         store.arguments += [*CONDITIONAL, *arguments]
         yield store

@@ -48,7 +48,7 @@ VARIANTS: dict[str, Start] = {
     "consistent-http": partial(stores.dynamo_consistent, protocol="http"),
     "table": dynamodb.table,
     "table-consistent": partial(dynamodb.table, arguments=["--consistent-reads"]),
-    "table-signed": partial(dynamodb.table, signed=True),
+    "table-closed": partial(dynamodb.table, closed=True),
     "table-index": partial(dynamodb.table, indexed=True),
     "table-stream": dynamodb.streamed,
     "table-transaction": partial(dynamodb.table, arguments=["--transaction", "2"]),

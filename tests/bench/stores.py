@@ -208,28 +208,23 @@ def dynamo_counter(setup: Setup) -> Iterator[Store]:
         yield store
 
 
+def close(cluster: Cluster, *options: str) -> pathlib.Path:
+    """Restarts the nodes with secrets, and returns the folder with the login."""
+    secrets = cluster.nodes[0].data_directory.parent / "secrets"
+    cluster.ctl("secrets", "create", str(secrets), "--hosts", ",".join(node.address for node in cluster.nodes)).check_returncode()
+    for node in cluster.nodes:
+        node.options += ["--secrets", str(secrets), *options]
+    cluster.restart(cluster.nodes)
+    return secrets / "app"
+
+
 @contextlib.contextmanager
 def dynamo_secured(setup: Setup, protocol: str) -> Iterator[Store]:
     """With TLS for clients and between nodes, and a user."""
-    binaries, addresses = setup.binaries, setup.addresses(3)
-    with tempfile.TemporaryDirectory(prefix="dynamo-tls-") as folder, Cluster(binaries, addresses, options=setup.options) as cluster:
-        names = ",".join(["URI:dynamo://bench", *(f"IP:{address}" for address in addresses)])
-        request = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-        subprocess.run([*request, "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.crt"], cwd=folder, capture_output=True, check=True)
-        request += ["-subj", "/CN=node", "-CA", "ca.crt", "-CAkey", "ca.key", "-keyout", "tls.key", "-out", "tls.crt"]
-        request += ["-addext", "basicConstraints=critical,CA:FALSE", "-addext", f"subjectAltName={names}"]
-        subprocess.run(request, cwd=folder, capture_output=True, check=True)
-        pathlib.Path(folder, "password").write_text("bench\n")
-        hashed = subprocess.check_output([binaries / "dynamoctl", "hash-password"], input="bench\n", text=True).strip()
-        grant = {"permissions": ["riak_kv.get", "riak_kv.put"], "on": "any"}
-        users = {"users": [{"name": "bench", "password_hash": hashed, "grants": [grant]}]}
-        pathlib.Path(folder, "users.yaml").write_text(json.dumps(users))
-        for node in cluster.nodes:
-            node.options += ["--tls-client", "required", "--tls-client-folder", folder, "--auth-users-file", f"{folder}/users.yaml"]
-            node.options += ["--tls-peer", "required", "--tls-peer-folder", folder]
-        cluster.restart(cluster.nodes)
+    with Cluster(setup.binaries, setup.addresses(3), options=setup.options) as cluster:
+        login = close(cluster)
         store = measured(setup, cluster.nodes, protocol)
-        store.arguments = ["--tls-ca", f"{folder}/ca.crt", "--user", "bench", "--password-file", f"{folder}/password"]
+        store.arguments = ["--tls-ca", f"{login}/ca.crt", "--user", "app", "--password-file", f"{login}/password"]
         yield store
 
 

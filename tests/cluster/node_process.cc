@@ -53,6 +53,7 @@ void NodeProcess::Start() {
   command.insert(command.end(), settings_.arguments.begin(), settings_.arguments.end());
   std::vector<char*> argv = Pointers(command);
   std::vector<std::string> environment = settings_.environment;
+  if (!settings_.network_namespace.empty()) environment.emplace_back("DYNAMO_INSECURE=true");
   for (char** variable = environ; *variable != nullptr; ++variable) environment.emplace_back(*variable);
   std::vector<char*> envp = Pointers(environment);
   const std::string log = settings_.directory + "/log";

@@ -151,8 +151,8 @@ def roles(kube: Kubernetes) -> str:
 def user(kube: Kubernetes) -> str:
     """An application logs in with the Secret of one resource."""
     kube.apply(json.dumps({"apiVersion": "dynamo.internal/v1alpha1", "kind": "DynamoUser", "metadata": {"name": "shop"}, "spec": {
-        "cluster": "demo", "grants": [{"permissions": ["riak_kv.get", "riak_kv.list_keys"], "type": "siblings"}]}}))
-    patch(kube, tls={"clients": "Required"}, auth={"enabled": True})
+        "cluster": "demo", "grants": [{"permissions": ["riak_kv.get", "riak_kv.list_keys"], "type": "siblings", "bucket": "*"}]}}))
+    patch(kube, tls={"clients": "Required"}, auth={"enabled": True}, clientGracePeriod="0s")
     clusters.wait_until_ready(kube, "demo", 600)
     kube.kubectl("wait", "--for=condition=Ready", "dynamouser/shop", "--timeout=60s")
     wait_for("the Secret to have the address", 60, lambda: "uri" in kube.get("secrets", "shop-dynamo")["data"])

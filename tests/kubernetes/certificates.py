@@ -11,7 +11,7 @@ import scaling
 from app import App
 from kubernetes import Failed, Kubernetes, wait_for
 
-TLS = {"peers": "OperatorManaged", "clients": "Required"}
+TLS = {"clients": "Required"}
 
 
 def authorities(kube: Kubernetes) -> str:
@@ -29,7 +29,7 @@ def from_the_first_pod(kube: Kubernetes) -> str:
     app = App(kube, "demo")
     plaintext = app.shell("curl -sS -m 5 http://demo:8098/ping || true")
     stranger = app.shell("curl -sS -m 5 https://demo:8098/ping 2>&1 || true")
-    trusted = app.shell("curl -sS -m 5 --cacert /certificates/ca.crt https://demo:8098/ping")
+    trusted = app.shell("curl -sS -m 5 --cacert /binding/ca.crt --user app:$(cat /binding/password) https://demo:8098/ping")
     if "https only" not in plaintext or "certificate" not in stranger or trusted != "OK":
         raise Failed(f"plaintext: {plaintext}\nnot trusted: {stranger}\ntrusted: {trusted}")
     pods = sorted(scaling.nodes(kube))
@@ -41,7 +41,7 @@ def from_the_first_pod(kube: Kubernetes) -> str:
 
 def authority_rotation(kube: Kubernetes) -> str:
     """Rotates the certificate authority without failed operations or restarts."""
-    before, uids, app = authorities(kube), clusters.pod_uids(kube), App(kube, "https://demo")
+    before, uids, app = authorities(kube), clusters.pod_uids(kube), App(kube, "demo")
     app.begin_load("rotation")
     rollout.patch(kube, tls={**TLS, "rotateToken": "now"})
 
@@ -62,7 +62,7 @@ STEPS = [("certificates: from the first pod", from_the_first_pod), ("certificate
 
 def setup(kube: Kubernetes) -> None:
     clusters.install(kube)
-    kube.apply(clusters.cluster("demo", tls=TLS))
+    kube.apply(clusters.cluster("demo", tls=TLS, clientGracePeriod="30s", **clusters.CLOSED))
     clusters.wait_until_ready(kube, "demo", 180)
     App(kube, "demo").start()
 

@@ -18,7 +18,9 @@ DEFINITIONS = [f"{path.stem}.dynamo.internal" for path in sorted((CHART / "crd")
 # The nodes of the cluster demo, and their volumes.
 SELECTOR = "app.kubernetes.io/name=dynamo,app.kubernetes.io/instance=demo,app.kubernetes.io/component=node"
 RACKS = [{"name": "a", "zone": "z1"}, {"name": "b", "zone": "z2"}, {"name": "c", "zone": "z3"}]
-SPEC = {"version": "test", "replicas": 3, "racks": RACKS, "ring": {"partitions": 64}, "storage": {"size": "1Gi"},
+# Most suites use clients that cannot log in. The others give CLOSED.
+CLOSED = {"insecure": False}
+SPEC = {"version": "test", "insecure": True, "replicas": 3, "racks": RACKS, "ring": {"partitions": 64}, "storage": {"size": "1Gi"},
         "pod": {"resources": {"requests": {"cpu": "50m", "memory": "128Mi"}, "limits": {"memory": "512Mi"}}}}
 
 
@@ -90,6 +92,10 @@ def create(kube: Kubernetes, **over: object) -> str:
     if zones != ["z1", "z2", "z3"] or status["readyReplicas"] != 3 or status.get("operation"):
         raise Failed(f"status: {status}")
     return f"Ready with 3 pods in 3 zones after {took:.1f} s, epoch {status['ring']['epoch']}"
+
+
+def create_closed(kube: Kubernetes) -> str:
+    return create(kube, **CLOSED)
 
 
 def cart(kube: Kubernetes) -> str:
@@ -199,7 +205,7 @@ def delete(kube: Kubernetes) -> str:
     volumes = kube.get("pvc", labels=selector)["items"]
     if len(volumes) != 3:
         raise Failed(f"{len(volumes)} volumes are left")
-    kube.apply(cluster("demo"))
+    kube.apply(cluster("demo", **CLOSED))
     message = wait_for_reason(kube, "demo", "VolumesOfAnotherCluster", "adopt-cluster-id")
     old = volumes[0]["metadata"]["labels"]["dynamo.internal/cluster-id"]
     kube.kubectl("annotate", "dyn", "demo", f"dynamo.internal/adopt-cluster-id={old}")
@@ -241,7 +247,7 @@ def metrics(kube: Kubernetes) -> str:
     return f"{nodes} metrics of nodes and {operator} of the operator, all exported"
 
 
-STEPS = [("operator: install", install), ("operator: create", create), ("operator: metrics", metrics), ("operator: cart", cart),
+STEPS = [("operator: install", install), ("operator: create", create_closed), ("operator: metrics", metrics), ("operator: cart", cart),
          ("operator: deleted pod", deleted_pod), ("operator: invalid clusters", invalid_clusters),
          ("operator: upgrade", upgrade), ("operator: reinstall", reinstall), ("operator: delete and adopt", delete)]
 

@@ -37,8 +37,7 @@ RULES = [
     ("issuerRef is needed", {"tls": {"peers": "CertManager"}}, {"tls": CERT_MANAGER}),
     ("issuerRef.kind must be", {"tls": {**CERT_MANAGER, "issuerRef": {"name": "ca", "kind": "Authority"}}},
      {"tls": {**CERT_MANAGER, "issuerRef": {"name": "ca", "kind": "ClusterIssuer"}}}),
-    ("auth.enabled needs tls.clients", {"auth": {"enabled": True, "usersSecret": "users"}},
-     {"tls": {"clients": "Required"}, "auth": {"enabled": True}}),
+    ("use spec.insecure", {"config": {"insecure": True}}, {"insecure": True, "tls": {}, "clientGracePeriod": "0s"}),
     ("spec.backup.credentialsSecret", {"backup": {"credentialsSecret": {"name": "s3"}}},
      {"backup": {"credentialsSecret": "s3", "volumeClaim": "backups"}}),
     ("spec.backup.allowedUrls", {"backup": {"allowedUrls": ["s3://b/"] * 33}}, {"backup": {"allowedUrls": ["s3://b/"] * 32}}),
@@ -132,11 +131,11 @@ def charts(kube: Kubernetes) -> str:
         except Failed:
             continue
         raise Failed(f"{chart}: the values' schema accepts {wrong}")
-    for enabled, scheme in (("false", "http"), ("true", "https")):
+    for insecure, words in (("false", "the login of the user app"), ("true", "can read and change all data")):
         notes = kube.shell("helm", "install", "trial", str(ROOT / "charts" / "dynamo-cluster"), "--dry-run=client",
-                           "--namespace", kube.namespace, "--set", f"spec.auth.enabled={enabled}")
-        if f"Clients connect to:  {scheme}://" not in notes:
-            raise Failed(f"dynamo-cluster: with auth.enabled={enabled} the notes name no {scheme} address")
+                           "--namespace", kube.namespace, "--set", f"spec.insecure={insecure}")
+        if words not in notes:
+            raise Failed(f"dynamo-cluster: with insecure={insecure} the notes lack '{words}'")
     return f"{objects} objects accepted, 3 invalid values rejected"
 
 

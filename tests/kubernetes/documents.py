@@ -70,6 +70,9 @@ def install(reader: Reader) -> None:
 
 def connect(reader: Reader) -> None:
     said = reader.follow("kubectl config set-context")
+    if not said.endswith(" has milk\n"):
+        raise Failed(said)
+    said = reader.follow("kubectl exec demo-default-0 -- dynamoctl type create")
     if not said.endswith(" 0 missing\n"):
         raise Failed(said)
     reader.follow("helm pull")
@@ -86,7 +89,7 @@ def look(reader: Reader) -> None:
 
 
 def open_console(reader: Reader) -> None:
-    forward = reader.take("kubectl port-forward").strip()
+    forward = reader.take("kubectl dynamo console").strip()
     retry = "--retry 20 --retry-connrefused --retry-delay 1"
     reader.run(f"{forward} & trap 'kill $!' EXIT; curl -sSf {retry} -o /dev/null http://127.0.0.1:8091/console")
 

@@ -1,12 +1,13 @@
-"""Load through the service, in the app's pod: load.py HOST|https://HOST COMMAND...
+"""Load through the service, in the app's pod: load.py HOST COMMAND...
 
     write SECONDS PREFIX   writes new keys and reads them, up to 80 operations a second, each retried
                            once; when stopped (or after SECONDS) prints its counts as JSON
     check                  reads every write that was ever acknowledged here; prints counts as JSON
 
-Acknowledged writes are kept in /tmp/acknowledged, one a line.
+If /binding has a login, the clients use it, with TLS. Acknowledged writes are kept in /tmp/acknowledged, one a line.
 """
 
+import base64
 import http.client
 import json
 import pathlib
@@ -18,7 +19,7 @@ import time
 PORT, CLIENTS, TIMEOUT_S = 8098, 4, 10
 PAIRS_A_SECOND = 10  # Per client: one write and its read. All keys are read back later, too.
 ACKNOWLEDGED = pathlib.Path("/tmp/acknowledged")
-AUTHORITIES = "/certificates/ca.crt"  # Read for each connection, because the certificates change.
+BINDING = pathlib.Path("/binding")  # Read for each connection, because the certificates change.
 
 
 class Client:
@@ -27,11 +28,14 @@ class Client:
     def __init__(self, host: str) -> None:
         self._host = host
         self._connection: http.client.HTTPConnection | None = None
+        self._login: dict[str, str] = {}
 
     def _connect(self) -> http.client.HTTPConnection:
-        if self._host.startswith("https://"):
-            trust = ssl.create_default_context(cafile=AUTHORITIES)
-            return http.client.HTTPSConnection(self._host.removeprefix("https://"), PORT, timeout=TIMEOUT_S, context=trust)
+        if (BINDING / "username").exists():
+            login = b":".join((BINDING / name).read_bytes() for name in ("username", "password"))
+            self._login = {"Authorization": f"Basic {base64.b64encode(login).decode()}"}
+            trust = ssl.create_default_context(cafile=BINDING / "ca.crt")
+            return http.client.HTTPSConnection(self._host, PORT, timeout=TIMEOUT_S, context=trust)
         return http.client.HTTPConnection(self._host, PORT, timeout=TIMEOUT_S)
 
     def once(self, method: str, key: str, body: bytes | None = None) -> tuple[int, bytes]:
@@ -39,7 +43,7 @@ class Client:
             if self._connection is None:
                 self._connection = self._connect()
             headers = {"Content-Type": "text/plain"} if body is not None else {"Accept": "multipart/mixed"}
-            self._connection.request(method, f"/types/siblings/buckets/load/keys/{key}", body, headers)
+            self._connection.request(method, f"/types/siblings/buckets/load/keys/{key}", body, headers | self._login)
             answer = self._connection.getresponse()
             return answer.status, answer.read()
         except (OSError, http.client.HTTPException) as error:

@@ -16,8 +16,7 @@ from kubernetes import HERE, Failed, Kubernetes, run, wait_for
 
 NAMESPACE = "shop"
 MONITORING = ("podmonitors", "prometheusrules")
-LACKS_OF_THE_MINIMAL_SAMPLE = {"peers-without-tls", "admin-port-open", "no-users", "no-schedule", "clients-without-tls", "few-zones",
-                               "shards-follow-machine", "any-backup-url"}
+LACKS_OF_THE_MINIMAL_SAMPLE = {"no-schedule", "clients-without-tls", "shards-follow-machine", "any-backup-url"}
 
 
 class Application:

@@ -41,6 +41,10 @@ def refusals(kube: Kubernetes) -> str:
     wrong += [("a time excludes a type", resource("DynamoRestore", "x", url=URL, time="latest", type="default")),
               ("spec.backup.log.days", clusters.cluster("x", backup={"log": {"url": URL, "days": 0}}))]
     get = ["riak_kv.get"]
+    wrong += [("name what to restore", resource("DynamoRestore", "x", url=URL, **selection))
+              for selection in ({}, {"all": False}, {"time": "latest"}, {"all": True, "table": "orders"})]
+    wrong += [("each grant needs a type and a bucket", resource("DynamoUser", "x", grants=[{"permissions": get, **target}]))
+              for target in ({}, {"type": "tables"}, {"type": "*", "bucket": "orders"})]
     wrong += [("a field is unknown or has no value", text) for text in (
         resource("DynamoBackup", "x", url=URL, Full=True),
         resource("DynamoBackupSchedule", "x", url=URL, schedule="@daily", Keep=30),
@@ -105,14 +109,14 @@ def restore_runs_once(kube: Kubernetes) -> str:
     kube.apply(resource("DynamoBackup", "monday", url=URL))
     await_reason(kube, "dynb/monday", "Complete")
     kube.ctl("demo-a-0", "put", "default/carts/ann", "mistake")
-    kube.apply(resource("DynamoRestore", "back", url=URL, replace=True))
+    kube.apply(resource("DynamoRestore", "back", url=URL, all=True, replace=True))
     await_reason(kube, "dynr/back", "Complete")
     wait_for("the finalizer to go", 30, lambda: not kube.get("dynamorestores", "back")["metadata"].get("finalizers"))
     restored, exported = value(kube), kube.get("dynamorestores", "back")["metadata"]["annotations"]
     kube.ctl("demo-a-0", "put", "default/carts/ann", "later")
     for kept, reason in (({"dynamo.internal/run": exported["dynamo.internal/run"]}, "Complete"), (None, "RanBefore")):
         kube.kubectl("delete", "dynr/back", "--timeout=30s")
-        kube.apply(resource("DynamoRestore", "back", kept, url=URL, replace=True))
+        kube.apply(resource("DynamoRestore", "back", kept, url=URL, all=True, replace=True))
         await_reason(kube, "dynr/back", reason)
     if (restored, value(kube)) != ("milk", "later"):
         raise Failed(f"{restored} after the restore, and {value(kube)} after it was created again")

@@ -105,7 +105,7 @@ STEPS = [("rollout: an image", an_image), ("rollout: settings", settings), ("rol
 def setup(kube: Kubernetes) -> None:
     clusters.name_image("localhost/dynamo:test", "localhost/dynamo:next", "localhost/other:next", "localhost/other:test")
     clusters.install(kube)
-    kube.apply(clusters.cluster("demo", update={"minReadySeconds": 3}))
+    kube.apply(clusters.cluster("demo", update={"minReadySeconds": 3}, **clusters.CLOSED))
     clusters.wait_until_ready(kube, "demo", 180)
     App(kube, "demo").start()
 

@@ -9,7 +9,7 @@ import tempfile
 import clusters
 import monitoring
 from kubernetes import HERE, Failed, Kubernetes, run, wait_for
-from tables import CONFIG, run_program
+from tables import run_program
 
 NAMES = ("eu", "us")
 KEYS = 10
@@ -35,7 +35,7 @@ print("both have both")
 def create(kube: Kubernetes, name: str, **more: str) -> None:
     peers = {peer: f"{peer}-sites.{kube.namespace}.svc:8100" for peer in NAMES}
     sites = {"name": name, "tlsSecret": f"{name}-site", "peers": peers, "types": dict.fromkeys(("siblings", "tables"), NAMES), **more}
-    kube.apply(clusters.cluster(name, sites=sites, config=CONFIG))
+    kube.apply(clusters.cluster(name, sites=sites))
     clusters.wait_until_ready(kube, name, 300)
 
 

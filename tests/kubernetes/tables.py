@@ -20,7 +20,6 @@ table = service.create_table(TableName="orders", BillingMode="PAY_PER_REQUEST", 
 table.put_item(Item={"id": "ann", "article": "milk"})
 print(table.query(KeyConditionExpression=Key("id").eq("ann"))["Items"][0]["article"], "from", service.meta.client.meta.endpoint_url)
 """
-CONFIG = {"dynamodb-port": 8000}
 
 
 def run_program(kube: Kubernetes, name: str, program: str, secrets: tuple[str, ...] = ()) -> str:
@@ -70,13 +69,10 @@ STEPS = [("tables: envFrom", without_users), ("tables: envFrom of a user", with_
 def setup(kube: Kubernetes) -> None:
     clusters.setup(kube)
     clusters.install(kube)
-    kube.apply(clusters.cluster("demo", config=CONFIG))
-    kube.apply(resource("DynamoUser", "shop", cluster="closed", grants=[{"permissions": ["dynamodb.read", "dynamodb.write", "dynamodb.manage"]}]))
-    kube.apply(
-        clusters.cluster(
-            "closed", replicas=1, racks=[{"name": "a"}], replication={"factor": 1}, config=CONFIG, tls={"clients": "Optional"}, auth={"enabled": True}
-        )
-    )
+    kube.apply(clusters.cluster("demo"))
+    grant = {"permissions": ["dynamodb.read", "dynamodb.write", "dynamodb.manage"], "type": "*"}
+    kube.apply(resource("DynamoUser", "shop", cluster="closed", grants=[grant]))
+    kube.apply(clusters.cluster("closed", replicas=1, racks=[{"name": "a"}], replication={"factor": 1}, **clusters.CLOSED))
 
 
 def teardown(kube: Kubernetes) -> None:

@@ -17,6 +17,7 @@
 #include "common/base/hash.h"
 #include "common/base/text.h"
 #include "common/cli/generate_option.h"
+#include "tools/dynamoctl/access/credentials.h"
 #include "tools/dynamoctl/confirmation.h"
 #include "tools/dynamoctl/output_file.h"
 #include "tools/dynamoctl/output_text.h"
@@ -25,7 +26,7 @@ namespace dynamo::ctl {
 namespace {
 
 // Options of all commands.
-void AddCommon(CLI::App& app, Settings* settings) {
+void AddCommon(CLI::App& app, Settings* settings, CredentialFolders* folders) {
   app.add_option("--admin", settings->admin.url, "Admin port of a node: HOST:PORT or https://HOST:PORT")
       ->envname("DYNAMO_ADMIN")
       ->capture_default_str();
@@ -33,6 +34,13 @@ void AddCommon(CLI::App& app, Settings* settings) {
                  "HTTP port of a node, for commands that read or write objects: HOST:PORT or https://HOST:PORT")
       ->envname("DYNAMO_HTTP")
       ->capture_default_str();
+  RefuseEmpty(app.add_option("--secrets", folders->secrets,
+                             "Folder of dynamoctl secrets create, for TLS, the admin token and the user app"))
+      ->envname("DYNAMO_SECRETS");
+  RefuseEmpty(app.add_option("--login", folders->login,
+                             "Folder with the username, password, access key and ca.crt of a user, such as a mounted "
+                             "binding Secret"))
+      ->envname("DYNAMO_LOGIN");
   // An unreadable file would be ignored, and the node would reject the request for lack of credentials.
   const CLI::Validator secret_file(
       [](const std::string& file) {
@@ -113,7 +121,8 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   if (&err == &std::cerr && ::isatty(STDERR_FILENO) != 0) settings.terminal = &err;
   int exit_code = 0;
   settings.exit_code = &exit_code;
-  AddCommon(app, &settings);
+  CredentialFolders folders;
+  AddCommon(app, &settings, &folders);
   Chosen chosen;
   AddClusterCommands(app, &settings, &chosen);
   AddDoctorCommand(app, &settings, &chosen);
@@ -125,6 +134,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   AddImportCommand(app, &settings, &chosen);
   AddPasswordCommand(app, &settings, &chosen);
   AddRepairCommand(app, &settings, &chosen);
+  AddSecretsCommand(app, &settings, &chosen);
   AddTableCommands(app, &settings, &chosen);
   AddTopCommand(app, &settings, &chosen);
   AddTypeCommands(app, &settings, &chosen);
@@ -147,8 +157,9 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
     for (std::string line; std::getline(refusal, line);) err << MessageText(line) << '\n';
     return code == 0 ? 0 : 2;
   }
-  settings.http.with.ca_file = settings.admin.with.ca_file;
-  Status done = &in == &std::cin ? ConfirmIfTyped(app, settings) : Status();
+  // DYNAMO_SECRETS may name the folder that is about to be created.
+  Status done = app.got_subcommand("secrets") ? Status() : CompleteCredentials(folders, &settings);
+  if (done && &in == &std::cin) done = ConfirmIfTyped(app, settings);
   if (done) done = chosen();
   if (done) done = Flush(out, "standard output");
   if (done) return exit_code;

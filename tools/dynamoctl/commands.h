@@ -34,7 +34,8 @@ void AddListingCommands(CLI::App& app, const Settings* settings, Chosen* chosen)
 void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddPasswordCommand(CLI::App& app, const Settings* settings, Chosen* chosen);  // hash-password
-void AddTableCommands(CLI::App& app, const Settings* settings, Chosen* chosen);    // table, access-key
+void AddSecretsCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
+void AddTableCommands(CLI::App& app, const Settings* settings, Chosen* chosen);  // table, access-key
 void AddDoctorCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddTopCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddRepairCommand(CLI::App& app, const Settings* settings, Chosen* chosen);

@@ -23,6 +23,7 @@ spec:
       additionalPrinterColumns:
         - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status', description: All nodes are ready and agree on one ring.}
         - {name: Available, type: string, jsonPath: '.status.conditions[?(@.type=="Available")].status', description: Every key has its quorum of ready replicas.}
+        - {name: Secure, type: string, jsonPath: '.status.conditions[?(@.type=="Secure")].status', description: Each port needs credentials.}
         - {name: Progressing, type: string, jsonPath: '.status.conditions[?(@.type=="Progressing")].reason', description: Reason of the Progressing condition.}
         - {name: Degraded, type: string, jsonPath: '.status.conditions[?(@.type=="Degraded")].status', description: The cluster needs manual intervention.}
         - {name: Operation, type: string, jsonPath: .status.operation.type, description: Type of the running operation.}
@@ -54,7 +55,6 @@ spec:
                 - {rule: "self.racks.exists(r, !has(r.replicas)) || self.racks.map(r, r.replicas).sum() == self.replicas", message: the replicas of the racks must add up to replicas}
                 - {rule: "self.racks.map(r, has(r.replicas) ? r.replicas : 1).sum() <= self.replicas", message: "there must not be more racks than replicas, or more replicas in them"}
                 - {rule: "has(self.sites) || !has(oldSelf.sites) || !has(oldSelf.sites.peers) || size(oldSelf.sites.peers) == 0", message: "sites cannot be dropped while it has peers: first move their names to sites.removed"}
-                - {rule: "!self.auth.enabled || self.tls.clients != 'Disabled'", message: "auth.enabled needs tls.clients Optional or Required: otherwise passwords are sent in plaintext"}
               properties:
                 replicas: {type: integer, format: int32, minimum: 1, maximum: 1000, default: 3, description: "Number of nodes, across all racks. `kubectl scale` and autoscalers change it. Nodes join and leave together, in one change of the ring."}
                 version: {type: string, minLength: 1, maxLength: 255, default: "0.4.0", description: Version of the nodes. It is the tag of the operator's default image.}
@@ -129,7 +129,7 @@ spec:
                       description: Whether volumes are kept or deleted.
                       default: {whenDeleted: Retain, whenScaled: Delete}
                       properties:
-                        whenDeleted: {type: string, enum: [Retain, Delete], default: Retain, description: What happens to the volumes when the cluster is deleted.}
+                        whenDeleted: {type: string, enum: [Retain, Delete], default: Retain, description: "What happens to the volumes when the cluster is deleted, and to the Secrets with its certificate authority, token and users."}
                         whenScaled: {type: string, enum: [Retain, Delete], default: Delete, description: What happens to the volume of a node that has left the ring. Delete removes it once all members agree that the node has left.}
                 update:
                   type: object
@@ -169,16 +169,17 @@ spec:
                     interval: {type: string, x-kubernetes-validations: [{rule: "duration(self) > duration('0s')", message: must be above 0}], maxLength: 20, pattern: "^([0-9]+(ms|s|m|h))+$", description: "Time between two comparisons of a node with the other owners (Continuous, 5m by default), or between two runs over all nodes (Scheduled, 24h by default)."}
                     requestToken: {x-kubernetes-int-or-string: true, maxLength: 253, default: "", description: Any change of this value makes every node compare all data that it owns.}
                     afterReplacement: {type: boolean, default: true, description: "If true, a node is also compared right after it was rebuilt."}
+                insecure: {type: boolean, description: "If true, the cluster has only the TLS, logins and admin token that tls, auth and admin name. Otherwise it has all three, and those fields can only ask for more."}
+                clientGracePeriod: {type: string, maxLength: 20, pattern: "^([0-9]+(ms|s|m|h))+$", description: "Time without an anonymous or plaintext client after which a running cluster requires logins or TLS, and time that clients get to load a new certificate authority. Defaults to 24h."}
                 tls:
                   type: object
                   description: Encryption and authentication of connections.
-                  default: {peers: Disabled, clients: Disabled}
                   x-kubernetes-validations:
-                    - {rule: "self.peers != 'SecretRef' || (has(self.peersSecret) && size(self.peersSecret) > 0)", message: "tls.peersSecret is needed with peers: SecretRef"}
-                    - {rule: "self.peers != 'CertManager' || has(self.issuerRef)", message: "tls.issuerRef is needed with peers: CertManager"}
+                    - {rule: "!has(self.peers) || self.peers != 'SecretRef' || (has(self.peersSecret) && size(self.peersSecret) > 0)", message: "tls.peersSecret is needed with peers: SecretRef"}
+                    - {rule: "!has(self.peers) || self.peers != 'CertManager' || has(self.issuerRef)", message: "tls.issuerRef is needed with peers: CertManager"}
                   properties:
-                    peers: {type: string, enum: [OperatorManaged, SecretRef, CertManager, Disabled], default: Disabled, description: "TLS between nodes. OperatorManaged uses a certificate authority of the operator, CertManager certificates issued by cert-manager, SecretRef certificates that you provide, Disabled plaintext."}
-                    clients: {type: string, enum: [Required, Optional, Disabled], default: Disabled, description: "TLS of client connections. Required accepts TLS only, Optional TLS and plaintext, Disabled plaintext only."}
+                    peers: {type: string, enum: [OperatorManaged, SecretRef, CertManager, Disabled], description: "TLS between nodes. OperatorManaged, the default, uses a certificate authority of the operator, CertManager certificates issued by cert-manager, SecretRef certificates that you provide. Disabled has an effect only with insecure."}
+                    clients: {type: string, enum: [Required, Optional, Disabled], description: "TLS of client connections. Required accepts TLS only. Optional, the default, also accepts signed DynamoDB requests in plaintext, unless the Service is a LoadBalancer or NodePort. Disabled has an effect only with insecure."}
                     peersSecret: {type: string, maxLength: 253, description: "Name of a Secret with tls.crt, tls.key and ca.crt, used with peers SecretRef. The certificate must have the URI dynamo://CLUSTER; see docs/reference/security.md."}
                     issuerRef:
                       type: object
@@ -196,15 +197,14 @@ spec:
                 auth:
                   type: object
                   description: Authentication and authorization of clients.
-                  default: {enabled: false}
                   properties:
-                    enabled: {type: boolean, default: false, description: "If true, clients must log in with a user name and password, and need grants for what they do; see docs/security.md. Requires tls.clients."}
+                    enabled: {type: boolean, description: "Clients must log in unless insecure is set; see docs/security.md. If true, they must do so also with insecure, and a running cluster does not wait for its anonymous clients."}
                     usersSecret: {type: string, maxLength: 253, description: "Name of a Secret whose key users.yaml lists the users and their grants. If not set, DynamoUsers do. Nodes reload it when it changes."}
                 admin:
                   type: object
                   description: The nodes' admin port.
                   properties:
-                    authentication: {type: string, enum: [None, Token], default: None, description: "Token: nodes refuse administrators without the token in the Secret CLUSTER-admin, which the operator makes and dynamoctl in the pods uses. Health checks and metrics stay open."}
+                    authentication: {type: string, enum: [None, Token], description: "Token, the default: nodes refuse administrators without the token in the Secret CLUSTER-admin, which the operator makes and dynamoctl in the pods uses. Health checks and metrics stay open. None has an effect only with insecure, and without logins."}
                 backup:
                   type: object
                   description: Access of the nodes to the places of their backups; see docs/backup.md.
@@ -314,6 +314,9 @@ spec:
                     tls-admin: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "TLS of the admin port.", x-kubernetes-validations: [{rule: "string(self) == 'off'", message: "must be off; the operator and the probes use the admin port without TLS"}]}
                     tls-admin-folder: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Certificate of the admin port.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; the operator and the probes use the admin port without TLS"}]}
                     admin-token-file: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Token of administrators.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; use spec.admin.authentication"}]}
+                    insecure: {type: boolean, description: "Whether ports may be open.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; use spec.insecure"}]}
+                    closing: {type: boolean, description: "Whether anonymous clients are served.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; the operator closes the cluster unless spec.insecure is set"}]}
+                    secrets: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Folder of certificates, token and users.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; use spec.tls and spec.auth"}]}
                     listen-address: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Address that the ports listen on.", x-kubernetes-validations: [{rule: "self in ['::', '0.0.0.0']", message: "must be :: or, for Kubernetes nodes without IPv6, 0.0.0.0"}]}
                     advertise-address: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Address of the node.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; it is the address of the pod"}]}
                     name: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Name of the node.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; it is the name of the pod"}]}
@@ -408,7 +411,7 @@ spec:
                     affinity: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Affinity of the pods. Replaces the operator's pod anti-affinity. The zone of a rack is added to every required term of nodeAffinity.}
                     tolerations: {type: array, maxItems: 50, items: {type: object, x-kubernetes-preserve-unknown-fields: true}, description: Tolerations of the pods.}
                     topologySpreadConstraints: {type: array, maxItems: 20, items: {type: object, x-kubernetes-preserve-unknown-fields: true}, description: Topology spread constraints of the pods. Replaces the operator's constraint.}
-                    antiAffinity: {type: string, enum: [Preferred, Required], default: Preferred, description: "Whether pods of the cluster may run on the same Kubernetes node. Preferred allows it if there is no other, Required does not."}
+                    antiAffinity: {type: string, enum: [Preferred, Required], default: Preferred, description: "Whether pods of the cluster may run on the same Kubernetes node. Preferred gives the first pods, one for each copy, a Kubernetes node each as far as there are any, and lets the others share. Required never lets pods share."}
                     terminationGracePeriodSeconds: {type: integer, format: int64, minimum: 1, maximum: 3600, default: 120, description: Number of seconds that a node has to shut down cleanly.}
                 podTemplate:
                   type: object
@@ -595,10 +598,19 @@ spec:
                       podUID: {type: string, description: UID of the pod.}
                       volumeUID: {type: string, description: UID of the volume claim that the node was last observed on.}
                       machineID: {type: string, description: The /etc/machine-id of the Kubernetes node that the pod was last observed on.}
+                      machine: {type: string, description: The name of that Kubernetes node.}
                       volumeSize: {type: string, description: Capacity of the volume.}
                       vnodes: {type: integer, format: int32, description: Number of partitions that the node owns.}
                       capacity: {type: integer, format: int64, description: The last capacity of the spec that the node has had in the ring.}
                       ready: {type: boolean, description: The node is ready.}
+                security:
+                  type: object
+                  description: How far the cluster is closed. The condition Secure says what the next step waits for.
+                  properties:
+                    defaults: {type: boolean, description: The defaults apply to what the spec does not name.}
+                    logins: {type: string, description: "Whether clients log in, which is off, optional or required."}
+                    clientTLS: {type: string, description: "Whether clients use TLS, which is off, optional or required."}
+                    token: {type: boolean, description: Administrators need the token.}
                 tls:
                   type: object
                   description: "TLS mode of the nodes, and expiration of the certificates that the operator manages."
@@ -619,7 +631,7 @@ spec:
                     name: {type: string, description: Name of the Secret.}
                 conditions:
                   type: array
-                  description: "Ready, Available, Progressing, Degraded, Stalled, RingConverged, VolumesReady, ClusterIDMatched, Paused, Hibernated, Monitored, CertificatesReady, LogCurrent and UpdatePending."
+                  description: "Ready, Available, Progressing, Degraded, Stalled, RingConverged, VolumesReady, ClusterIDMatched, Paused, Hibernated, Monitored, CertificatesReady, Secure, Spread, LogCurrent and UpdatePending."
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

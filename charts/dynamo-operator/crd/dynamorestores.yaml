@@ -44,7 +44,9 @@ spec:
               type: object
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
-                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.time) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.table) ? 1 : 0) + (has(self.newName) ? 1 : 0) + (has(self.replace) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, time, type, bucket, key, table, newName and replace"}
+                - {rule: "size(dyn(self)) == 2 + (has(self.backup) ? 1 : 0) + (has(self.all) ? 1 : 0) + (has(self.time) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.key) ? 1 : 0) + (has(self.table) ? 1 : 0) + (has(self.newName) ? 1 : 0) + (has(self.replace) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, url, backup, all, time, type, bucket, key, table, newName and replace"}
+                # kubectl drops a field that has no value.
+                - {rule: "oldSelf.hasValue() || (has(self.all) && self.all) != (has(self.type) || has(self.table))", optionalOldSelf: true, message: "name what to restore: a type, a table, or all: true"}
                 - {rule: "self == oldSelf", message: "a restore cannot be changed; create another resource"}
                 - {rule: "!has(self.key) || self.key == '' || (has(self.bucket) && self.bucket != '')", message: a key needs its bucket}
                 - {rule: "!has(self.bucket) || self.bucket == '' || (has(self.type) && self.type != '')", message: a bucket needs its type}
@@ -57,6 +59,7 @@ spec:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
                 url: {type: string, minLength: 1, maxLength: 1000, pattern: "^(file:///|s3://).+$", description: "Folder that all nodes share, as in file:///backups, or S3, as in s3://BUCKET/PREFIX."}
                 backup: {type: string, maxLength: 253, default: "", description: ID of the backup. Defaults to the latest.}
+                all: {type: boolean, description: "Restore all that the backup has, or with time all tables. A restore needs this, a type or a table."}
                 # Without nullable the API server would drop a field that has no value, and all would be restored.
                 time: {type: string, nullable: true, maxLength: 40, pattern: "^(latest|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[-+][0-9]{2}:[0-9]{2}))$", description: "Restore tables from the log in url, as they were at this time, such as 2026-01-14T10:18:00Z, or latest. Other bucket types are not restored."}
                 type: {type: string, nullable: true, maxLength: 1000, description: Restore only this bucket type. An empty value fails the restore.}

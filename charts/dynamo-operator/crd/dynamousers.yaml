@@ -27,7 +27,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "DynamoUser is a user of a DynamoCluster with auth.enabled. The Secret NAME-dynamo has what an application needs to log in."
+          description: "DynamoUser is a user of a DynamoCluster. The Secret NAME-dynamo has what an application needs to log in."
           required: [spec]
           # The API server would drop a mistyped field without an error, unless the client asks for one, and Helm 3 does not.
           # So each object preserves such a field, and its first rule counts the fields.
@@ -63,6 +63,11 @@ spec:
                   type: array
                   maxItems: 100
                   description: "What the user may do; see docs/reference/security.md. Without grants: ping, and read /stats."
+                  # kubectl drops a field that has no value. Stored grants stay valid until the list changes.
+                  x-kubernetes-validations:
+                    - rule: "self.all(g, has(g.type) && (g.type == '*' ? !has(g.bucket) || g.bucket == '*' : has(g.bucket))) || (oldSelf.hasValue() && self == oldSelf.value())"
+                      optionalOldSelf: true
+                      message: 'each grant needs a type and a bucket; write bucket: "*" for all buckets of the type, or only type: "*" for all types'
                   items:
                     type: object
                     description: Permissions on a bucket type or bucket.
@@ -73,8 +78,8 @@ spec:
                       - {rule: "!has(self.bucket) || has(self.type)", message: a bucket needs its type}
                     properties:
                       permissions: {type: array, minItems: 1, maxItems: 20, items: {type: string, enum: [riak_kv.get, riak_kv.put, riak_kv.delete, riak_kv.list_keys, riak_kv.list_buckets, riak_kv.get_preflist, riak_core.get_bucket, riak_core.set_bucket, riak_core.get_bucket_type, riak_core.set_bucket_type, dynamodb.read, dynamodb.write, dynamodb.manage, dynamodb.replicate]}, description: "Such as riak_kv.get, riak_kv.put and riak_kv.delete."}
-                      type: {type: string, minLength: 1, maxLength: 1000, description: "Bucket type. If not set, the grant holds everywhere."}
-                      bucket: {type: string, minLength: 1, maxLength: 10000, description: "Bucket. If not set, the grant holds for all buckets of the type."}
+                      type: {type: string, minLength: 1, maxLength: 1000, description: 'Bucket type, or "*" for all.'}
+                      bucket: {type: string, minLength: 1, maxLength: 10000, description: 'Bucket, or "*" for the type and all its buckets.'}
                 limits:
                   type: object
                   description: "Rates that the user may not exceed, at all nodes together; see docs/teams.md."

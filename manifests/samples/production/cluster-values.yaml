@@ -16,15 +16,12 @@ spec:
     resources:
       requests: {cpu: "1", memory: 4Gi}
       limits: {memory: 4Gi}
-  tls: {peers: OperatorManaged, clients: Required}
-  auth: {enabled: true}
-  admin: {authentication: Token}
+  tls: {clients: Required}
   backup:
     credentialsSecret: store-s3
     allowedUrls: [s3://backups/store]  # CHANGE to your bucket, also in backups.yaml.
     log: {url: s3://backups/store, days: 35}  # CHANGE to the same bucket.
   config:
     shards: 1  # One fewer than the requested cores, and at least one.
-    dynamodb-port: 8000
     # backup-s3-region: eu-west-1  # CHANGE to the region of your bucket.
     # backup-s3-endpoint: https://s3.example.org  # CHANGE for storage other than AWS.

@@ -2,6 +2,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: shop
-resources: [namespace.yaml, cluster.yaml, backups.yaml, app.yaml]
+# Without namespace.yaml, because deleting the namespace would delete the volumes.
+resources: [cluster.yaml, backups.yaml, app.yaml]
 configMapGenerator:
   - {name: orders, files: [app.py]}

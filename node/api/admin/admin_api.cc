@@ -15,6 +15,7 @@
 #include "common/base/text.h"
 #include "node/api/admin/admin_backups.h"
 #include "node/api/admin/admin_convert.h"
+#include "node/api/admin/admin_gate.h"
 #include "node/api/admin/admin_loss.h"
 #include "node/api/admin/admin_member_changes.h"
 #include "node/api/admin/admin_sites.h"
@@ -50,7 +51,6 @@ constexpr std::string_view kUsagePath = "/usage";
 // Asks a member for its usage::Report, with the name of a table as the body. It has no slash, and so /nodes/ of no
 // release can name it.
 constexpr char kReportTarget[] = "usage-report";
-constexpr char kUserHeader[] = "Client-Authorization";
 constexpr std::string_view kCreate = "create";
 constexpr std::string_view kCreateType = "create-bucket-type";
 constexpr std::string_view kChangeType = "change-bucket-type";
@@ -119,15 +119,6 @@ json::value Embedded(const AdminReply& reply) {
   return error ? json::value(ReplaceInvalidUtf8(reply.body)) : parsed;
 }
 
-// After a 401, browsers forget the password that they have for a proxy. So the console gets a 403 that says whose
-// credentials are wanted.
-void AskConsoleToSignIn(const char* role, HttpResponse* refusal) {
-  if (refusal->result() != HttpStatus::unauthorized) return;
-  refusal->result(HttpStatus::forbidden);
-  refusal->erase(beast_http::field::www_authenticate);
-  refusal->set("Dynamo-Sign-In", role);
-}
-
 // Turns a request for /client/ into the one that the HTTP port would get.
 Status AsForHttpPort(HttpRequest* request) {
   std::string target(request->target().substr(kClientPath.size() - 1));
@@ -150,20 +141,10 @@ Status AsForHttpPort(HttpRequest* request) {
 
 }  // namespace
 
-Async<std::optional<HttpResponse>> AdminApi::Authorize(std::shared_ptr<Connection> connection, AdminAuth* auth,
-                                                       const HttpRequest& head) {
-  if (auto refusal = RefuseAwsClient(head)) co_return refusal;
-  auto refusal = auth == nullptr ? std::nullopt : auth->Refuse(head, connection->stream().is_admin());
-  if (refusal && head.count(kConsoleHeader) > 0) AskConsoleToSignIn("administrator", &*refusal);
-  co_return refusal;
-}
-
-Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpApi* clients,
-                                     HttpRequest request) {
+Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request) {
   const bool for_client = std::string_view(request.target()).starts_with(kClientPath);
   if (for_client || !ReadsOnly(request.method())) {
-    const bool open = auth == nullptr || auth->IsOpen();
-    if (auto refusal = RefuseCrossSiteRequest(request, open, for_client)) co_return std::move(*refusal);
+    if (auto refusal = RefuseCrossSiteRequest(request)) co_return std::move(*refusal);
   }
   if (for_client && clients != nullptr) {
     co_return co_await AnswerClient(std::move(connection), clients, std::move(request));
@@ -361,6 +342,8 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
   }
   if (path == "/identity") return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Identity())));
   if (path == "/disk") return Json(HttpStatus::ok, ToJson(sources_.disk()));
+  if (path == "/clients" && sources_.client_register != nullptr)
+    return Json(HttpStatus::ok, ToJson(sources_.client_register->Report(std::chrono::steady_clock::now())));
   if (path == "/operations") return ListOperations();
   if (path == "/hints") return Json(HttpStatus::ok, ToJson(ToAdmin(handler_->Hints())));
   if (path == "/members") {
@@ -371,7 +354,7 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
       {Errc::kNotFound,
        "no such resource: available are /healthz /readyz /metrics /identity /topology /members /hints /disk /figures "
        "/locate /safety /roots /plan /backups /operations /operations/{id} /nodes/{node}/{resource} /client/{resource} "
-       "/backup-log /sites /tables /tables/{name} /usage /findings /console"});
+       "/backup-log /sites /tables /tables/{name} /usage /clients /findings /console"});
 }
 
 // The topology can be large, and is asked for often while partitions move: see If-None-Match.

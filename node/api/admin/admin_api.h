@@ -55,19 +55,16 @@ class AdminApi {
     Checkup::Setup setup = {};
     const AdminAuth* auth = nullptr;  // nullptr: authentication is off.
     RecoveryHandler* recovery = nullptr;
+    const ClientRegister* client_register = nullptr;
   };
   explicit AdminApi(Sources sources)
       : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}
 
   Async<HttpResponse> Answer(HttpRequest request);
-  // Checks the administrator's credentials, before the body is read; `auth`: nullptr if authentication is off.
-  static Async<std::optional<HttpResponse>> Authorize(std::shared_ptr<Connection> connection, AdminAuth* auth,
-                                                      const HttpRequest& head);
-  // Like Answer, for a request that has passed Screen. Also answers /client/PATH,
+  // Like Answer, for a request that has passed the AdminGate. Also answers /client/PATH,
   // as the HTTP port answers PATH, with the user's credentials from the header Client-Authorization; and
   // /client/by-name/RESOURCE: see TargetByNames. `clients` is of the connection; nullptr: there is no /client/.
-  Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, AdminAuth* auth, HttpApi* clients,
-                             HttpRequest request);
+  Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request);
   // Answers a call that another member passes on: see AdminHandler::SetAdminApi.
   Async<AdminReply> AnswerMember(AdminCall call);
   // Makes /readyz report that the node is not ready.

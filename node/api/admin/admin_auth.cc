@@ -16,7 +16,11 @@ constexpr char kTokenHeader[] = "Admin-Authorization";
 
 }  // namespace
 
-bool NeedsNoCredentials(std::string_view target) {
+bool NeedsNoCredentials(const HttpRequest& head) {
+  // A body takes memory that the clients' requests need.
+  const std::string_view length = head[boost::beast::http::field::content_length];
+  if (head.chunked() || (!length.empty() && length != "0")) return false;
+  const std::string_view target = head.target();
   const std::string_view path = target.substr(0, target.find('?'));
   return path == "/healthz" || path == "/readyz" || path == "/metrics" || IsConsolePath(path);
 }
@@ -61,22 +65,18 @@ bool AdminAuth::IsOpen() const {
 
 std::optional<HttpResponse> AdminAuth::Refuse(const HttpRequest& request, bool is_admin) {
   namespace beast_http = boost::beast::http;
-  if (IsOpen()) return std::nullopt;
-  // A body takes memory that the clients' requests need.
-  const std::string_view length = request[beast_http::field::content_length];
-  const bool has_body = request.chunked() || (!length.empty() && length != "0");
-  if (is_admin || (NeedsNoCredentials(request.target()) && !has_body)) return std::nullopt;
+  if (IsOpen() || is_admin || NeedsNoCredentials(request)) return std::nullopt;
   const std::string_view given =
       request.count(kTokenHeader) > 0 ? request[kTokenHeader] : request[beast_http::field::authorization];
   const bool right = !token_.empty() && SameWord(given.substr(0, kBearer.size()), kBearer) &&
                      SameSecret(Trimmed(given.substr(kBearer.size())), token_);
   if (right) return std::nullopt;
   refused_total_.Add();
-  HttpResponse response =
-      JsonResponse(HttpStatus::unauthorized,
-                   "{\"error\":\"administrator's token (Authorization: Bearer ..., dynamoctl --admin-token-file) or "
-                   "certificate required\","
-                   "\"code\":\"unauthorized\"}\n");
+  HttpResponse response = JsonResponse(
+      HttpStatus::unauthorized,
+      "{\"error\":\"administrator's token (Authorization: Bearer ..., dynamoctl --secrets or --admin-token-file) or "
+      "certificate required\","
+      "\"code\":\"unauthorized\"}\n");
   response.set(beast_http::field::www_authenticate, "Bearer");
   return response;
 }

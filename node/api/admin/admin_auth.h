@@ -43,8 +43,8 @@ class AdminAuth {
   Counter& refused_total_;
 };
 
-// Whether the target is a health check or the metrics, which kubelet and Prometheus read without credentials, or a file
-// of the console.
-bool NeedsNoCredentials(std::string_view target);
+// Whether the request has no body, and is for a health check or the metrics, which kubelet and Prometheus read without
+// credentials, or for a file of the console.
+bool NeedsNoCredentials(const HttpRequest& head);
 
 }  // namespace dynamo

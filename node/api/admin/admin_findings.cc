@@ -35,7 +35,9 @@ Checkup AdminApi::OwnCheckup() const {
   own.unreached = handler_->Identity().unreached;
   own.setup = sources_.setup;
   own.has_users = sources_.users != nullptr;
-  own.admins_need_credentials = sources_.auth != nullptr && !sources_.auth->IsOpen();
+  own.admins_need_credentials = own.has_users || (sources_.auth != nullptr && !sources_.auth->IsOpen());
+  if (sources_.client_register != nullptr)
+    own.clients = sources_.client_register->Report(std::chrono::steady_clock::now());
   for (const BackupProgress& progress : backups_->Jobs()) {
     if (admin::Backup job = ToAdmin(progress); job.type == "backup" && job.state == "done")
       own.backup_url = std::move(job.url);

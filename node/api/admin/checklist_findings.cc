@@ -21,20 +21,6 @@ struct NodeRule {
 };
 
 constexpr std::array kNodeRules{
-    NodeRule{"peers-without-tls", admin::kGrave, [](const Checkup& node) { return !node.setup.peers_need_tls; },
-             "Whoever reaches the peer port can read and change all data at", "Set `spec.tls.peers: OperatorManaged`.",
-             "Set `tls-peer: required`.", "docs/production.md#security"},
-    NodeRule{"admin-port-open", admin::kGrave, [](const Checkup& node) { return !node.admins_need_credentials; },
-             "The admin port needs no credentials at", "Set `spec.admin.authentication: Token`.",
-             "Set `admin-token-file`.", "docs/production.md#security"},
-    NodeRule{"no-users", admin::kGrave, [](const Checkup& node) { return !node.has_users; }, "Clients need no login at",
-             "Create a DynamoUser for each application, and set `spec.auth.enabled: true`.", "Set `auth-users-file`.",
-             "docs/production.md#security"},
-    NodeRule{"clients-without-tls", admin::kWarning, [](const Checkup& node) { return !node.setup.clients_need_tls; },
-             "Clients may connect without TLS at",
-             "Set `spec.tls.clients: Optional`, switch the clients to TLS, and then set `Required`.",
-             "Set `tls-client: optional`, switch the clients to TLS, and then set `required`.",
-             "docs/production.md#security"},
     NodeRule{"little-memory", admin::kWarning,
              [](const Checkup& node) { return node.setup.memory_budget_bytes < uint64_t{1} << 30; },
              "A memory budget below 1 GiB lowers the limits of values and connections at",
@@ -58,16 +44,58 @@ constexpr std::array kNodeRules{
 
 bool IsInRing(const admin::Member& member) { return member.state == "normal" || member.state == "joining"; }
 
+// Empty: no member matches.
+std::string NamesOfMembers(const ExaminedCluster& cluster, bool (*matches)(const Checkup&)) {
+  std::vector<std::string> names;
+  for (const auto& [member, checkup] : cluster.members) {
+    if (checkup && matches(*checkup)) names.push_back(member.name);
+  }
+  return admin::NamesText(names);
+}
+
+// A sentence that names the clients of that list that were served in the last ten minutes; empty: there are none.
+std::string RecentClients(const ExaminedCluster& cluster,
+                          std::vector<admin::UnsecuredClients::Client> admin::UnsecuredClients::* list,
+                          std::string_view lack) {
+  constexpr uint64_t kRecentMs = 600'000;
+  std::vector<admin::UnsecuredClients::Client> recent;
+  for (const auto& [member, checkup] : cluster.members) {
+    if (!checkup) continue;
+    std::ranges::copy_if(checkup->clients.*list, std::back_inserter(recent),
+                         [](const auto& client) { return client.absent_ms < kRecentMs; });
+  }
+  if (recent.empty()) return "";
+  return fmt::format(". Clients without {} in the last ten minutes: {}", lack, admin::ClientsText(recent));
+}
+
+bool IsInsecure(const Checkup& node) {
+  return !node.setup.peers_need_tls || !node.admins_need_credentials || !node.has_users || node.setup.is_closing;
+}
+
+void CheckSecurity(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {
+  if (const std::string open = NamesOfMembers(cluster, IsInsecure); !open.empty()) {
+    found->push_back({"insecure", admin::kGrave,
+                      fmt::format("The cluster is insecure: whoever reaches {} can read and change all data{}", open,
+                                  RecentClients(cluster, &admin::UnsecuredClients::anonymous, "a login")),
+                      cluster.in_pods() ? "Remove `spec.insecure`, and follow the condition `Secure`."
+                                        : "Restart the nodes with `secrets` and `closing`, give all clients a login, "
+                                          "and restart the nodes without `closing`.",
+                      "docs/security.md#close-a-running-cluster"});
+  }
+  const auto takes_plaintext = [](const Checkup& node) { return !node.setup.clients_need_tls; };
+  if (const std::string names = NamesOfMembers(cluster, takes_plaintext); !names.empty()) {
+    found->push_back({"clients-without-tls", admin::kWarning,
+                      fmt::format("Clients may connect without TLS at {}{}", names,
+                                  RecentClients(cluster, &admin::UnsecuredClients::plaintext, "TLS")),
+                      cluster.in_pods() ? "Set `spec.tls.clients: Required`, and follow the condition `Secure`."
+                                        : "Switch the clients to TLS, and then set `tls-client: required`.",
+                      "docs/security.md#close-a-running-cluster"});
+  }
+}
+
 void CheckNodes(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {
-  const auto names_of = [&cluster](const auto& matches) {
-    std::vector<std::string> names;
-    for (const auto& [member, checkup] : cluster.members) {
-      if (matches(checkup)) names.push_back(member.name);
-    }
-    return admin::NamesText(names);
-  };
   for (const NodeRule& rule : kNodeRules) {
-    const std::string names = names_of([&rule](const Result<Checkup>& node) { return node && rule.is_broken(*node); });
+    const std::string names = NamesOfMembers(cluster, rule.is_broken);
     if (names.empty()) continue;
     found->push_back({rule.id, rule.level, fmt::format("{} {}", rule.text, names),
                       cluster.in_pods() ? rule.remedy_in_pods : rule.remedy, rule.page});
@@ -77,7 +105,8 @@ void CheckNodes(const ExaminedCluster& cluster, std::vector<admin::Finding>* fou
 void CheckZones(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {
   std::map<std::string, uint64_t> capacities;
   for (const auto& [member, checkup] : cluster.members) {
-    if (IsInRing(member) && !member.zone.empty()) capacities[member.zone] += member.capacity;
+    const bool has_zone = !member.zone.empty() && !member.zone.starts_with(admin::kMachineZonePrefix);
+    if (IsInRing(member) && has_zone) capacities[member.zone] += member.capacity;
   }
   if (capacities.size() < kCopiesMin) {
     return found->push_back(
@@ -131,6 +160,7 @@ void CheckForLog(const ExaminedCluster& cluster, std::vector<admin::Finding>* fo
 std::vector<admin::Finding> FindingsOfChecklist(const ExaminedCluster& cluster) {
   std::vector<admin::Finding> found;
   CheckRing(cluster, &found);
+  CheckSecurity(cluster, &found);
   CheckNodes(cluster, &found);
   CheckForLog(cluster, &found);
   return found;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/admin/types.h"
+#include "common/admin/unsecured_clients.h"
 
 namespace dynamo {
 
@@ -14,11 +15,12 @@ struct Checkup {
   struct Setup {
     uint64_t memory_budget_bytes = 0, descriptors_max = 0;
     uint32_t shards = 0;
-    bool has_anti_entropy = false, peers_need_tls = false, clients_need_tls = false;
+    bool has_anti_entropy = false, peers_need_tls = false, clients_need_tls = false, is_closing = false;
 
     void Visit(auto& v) {
       v("memoryBudgetBytes", memory_budget_bytes), v("descriptorsMax", descriptors_max), v("shards", shards);
       v("antiEntropy", has_anti_entropy), v("peersNeedTLS", peers_need_tls), v("clientsNeedTLS", clients_need_tls);
+      v("closing", is_closing);
     }
   };
   // Of one kind, in the last five minutes.
@@ -44,11 +46,12 @@ struct Checkup {
   std::vector<Requests> requests = {};
   uint64_t shed = 0;            // In the last five minutes.
   std::string backup_url = {};  // Of its latest backup.
+  admin::UnsecuredClients clients = {};
 
   void Visit(auto& v) {
     v("state", state), v("unreached", unreached), v("setup", setup), v("cores", cores), v("users", has_users);
     v("adminCredentials", admins_need_credentials), v("disk", disk), v("hints", hints), v("hintsWait", hints_wait);
-    v("requests", requests), v("shed", shed), v("backupURL", backup_url);
+    v("requests", requests), v("shed", shed), v("backupURL", backup_url), v("clients", clients);
   }
 };
 

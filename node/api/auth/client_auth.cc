@@ -15,9 +15,9 @@ constexpr std::array<const char*, 4> kApiNames = {"http", "pb", "redis", "dynamo
 
 }  // namespace
 
-ClientAuth::ClientAuth(std::unique_ptr<UserReloader> reloader, bool allow_plaintext, Metrics* metrics, Logger log)
+ClientAuth::ClientAuth(std::unique_ptr<UserReloader> reloader, Options options, Metrics* metrics, Logger log)
     : reloader_(std::move(reloader)),
-      allow_plaintext_(allow_plaintext),
+      options_(options),
       log_(std::move(log)),
       failure_log_(LogLevel::kWarn, "auth_failed") {
   for (size_t i = 0; i < kApiNames.size(); ++i) {
@@ -29,11 +29,11 @@ ClientAuth::ClientAuth(std::unique_ptr<UserReloader> reloader, bool allow_plaint
   }
 }
 
-Result<std::unique_ptr<ClientAuth>> ClientAuth::Open(std::string users_file, bool allow_plaintext, Metrics* metrics,
+Result<std::unique_ptr<ClientAuth>> ClientAuth::Open(std::string users_file, Options options, Metrics* metrics,
                                                      Logger log) {
   auto reloader = UserReloader::Open(std::move(users_file), metrics, log);
   if (!reloader) return Fail(std::move(reloader.error()));
-  return std::unique_ptr<ClientAuth>(new ClientAuth(std::move(*reloader), allow_plaintext, metrics, std::move(log)));
+  return std::unique_ptr<ClientAuth>(new ClientAuth(std::move(*reloader), options, metrics, std::move(log)));
 }
 
 Async<Result<std::optional<UserIdentity>>> ClientAuth::Authenticate(Scope* scope, Claim claim) {
@@ -44,6 +44,10 @@ Async<Result<std::optional<UserIdentity>>> ClientAuth::Authenticate(Scope* scope
   if (user != nullptr && *right) co_return UserIdentity{user->name, user->password};
   OnFailure(claim.api, claim.client);
   co_return std::optional<UserIdentity>();
+}
+
+bool ClientAuth::TakesAsAnonymous(std::string_view name) const {
+  return options_.closing && reloader_->users()->Find(name) == nullptr;
 }
 
 void ClientAuth::OnFailure(Api api, std::string_view client) {

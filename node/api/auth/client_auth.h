@@ -33,11 +33,20 @@ class ClientAuth {
     std::string name, password;
   };
 
+  struct Options {
+    bool allow_plaintext = false;  // Passwords are accepted without TLS.
+    // A client that names no known user is served as on a node without users.
+    bool closing = false;
+  };
+
   // Fails if the file is invalid. `metrics` outlives this.
-  static Result<std::unique_ptr<ClientAuth>> Open(std::string users_file, bool allow_plaintext, Metrics* metrics,
+  static Result<std::unique_ptr<ClientAuth>> Open(std::string users_file, Options options, Metrics* metrics,
                                                   Logger log);
 
-  bool allows_plaintext() const { return allow_plaintext_; }
+  bool allows_plaintext() const { return options_.allow_plaintext; }
+  bool is_closing() const { return options_.closing; }
+  // Whether a client that gives this name is served without a login.
+  bool TakesAsAnonymous(std::string_view name) const;
 
   // Checks name and password. nullopt: unknown user or wrong password, which is counted and logged. kOverloaded:
   // too many checks are running. `scope`: of the calling shard, on which the coroutine resumes.
@@ -68,11 +77,11 @@ class ClientAuth {
 
  private:
   using Counters = std::array<Counter*, 4>;
-  ClientAuth(std::unique_ptr<UserReloader> reloader, bool allow_plaintext, Metrics* metrics, Logger log);
+  ClientAuth(std::unique_ptr<UserReloader> reloader, Options options, Metrics* metrics, Logger log);
   static Counter& Of(const Counters& counters, Api api) { return *counters[static_cast<size_t>(api)]; }
 
   std::unique_ptr<UserReloader> reloader_;
-  const bool allow_plaintext_;
+  const Options options_;
   PasswordChecks checks_;
   Logger log_;
   std::mutex mutex_;
@@ -80,5 +89,8 @@ class ClientAuth {
   FailureLog denial_log_{LogLevel::kWarn, "user_denied"};
   Counters failures_, denials_;
 };
+
+// Whether a client that has not logged in may do everything. `auth`: nullptr if the node has no users.
+inline bool ServesAnonymous(const ClientAuth* auth) { return auth == nullptr || auth->is_closing(); }
 
 }  // namespace dynamo

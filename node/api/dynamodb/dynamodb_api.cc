@@ -48,7 +48,7 @@ Async<std::optional<HttpResponse>> DynamodbApi::Authorize(std::shared_ptr<Client
   client->origin = dynamodb::AllowedOrigin(env_->dynamodb_origins, head);
   if (env_->auth == nullptr || !MayHaveLargeBody(head)) co_return std::nullopt;
   const Result<dynamodb::Caller> caller = parts_->signatures.Verify(head, /*has_body=*/false);
-  if (caller && ClientAuth::MayUseSharedMemory(*caller->user)) co_return std::nullopt;
+  if (caller && (caller->user == nullptr || ClientAuth::MayUseSharedMemory(*caller->user))) co_return std::nullopt;
   if (caller)
     co_return Respond(dynamodb::Refuse("AccessDeniedException", "A user without grants may send a body of 64 KiB"),
                       client->origin);
@@ -58,15 +58,31 @@ Async<std::optional<HttpResponse>> DynamodbApi::Authorize(std::shared_ptr<Client
 
 Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Client> client, HttpRequest request) {
   if (env_->handler->Leaving()) client->connection->EndSoon();
-  if (request.method() != boost::beast::http::verb::post) co_return AnswerOtherMethod(*client, request);
+  if (request.method() != boost::beast::http::verb::post) {
+    client->connection->OnServed(Login::kNotAsked);
+    co_return AnswerOtherMethod(*client, request);
+  }
   const Result<dynamodb::Caller> caller = parts_->signatures.Verify(request, /*has_body=*/true);
   if (!caller) {
     env_->auth->OnFailure(ClientAuth::Api::kDynamodb, client->connection->stream().Client());
     co_return Respond(Fail(caller.error()), client->origin);
   }
+  if (caller->user != nullptr) {
+    client->connection->OnServed(Login::kUser);
+  } else if (const Status own = CheckHost(client.get(), request); !own) {
+    co_return Respond(Fail(own.error()));
+  } else {
+    client->connection->OnServed(env_->auth == nullptr ? Login::kNotAsked : Login::kAnonymous);
+  }
   const std::string_view target = request[kTargetHeader];
   // A large answer has waited for its memory, so the server sends it in any case, as after any POST.
   co_return Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &*caller), client->origin);
+}
+
+Status DynamodbApi::CheckHost(Client* client, const HttpRequest& request) const {
+  if (!client->origin.empty()) return {};
+  if (!client->host_check.Refuse(client->connection->stream(), request, env_->allowed_hosts)) return {};
+  return dynamodb::Refuse("AccessDeniedException", kForeignHost);
 }
 
 HttpResponse DynamodbApi::AnswerOtherMethod(const Client& client, const HttpRequest& request) {

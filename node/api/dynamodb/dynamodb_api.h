@@ -6,6 +6,7 @@
 
 #include "common/users/users.h"
 #include "node/api/api_env.h"
+#include "node/api/http/csrf_check.h"
 #include "node/api/http/http_server.h"
 
 namespace dynamo {
@@ -31,10 +32,13 @@ class DynamodbApi {
   struct Client {
     std::shared_ptr<Connection> connection;
     std::string origin = {};  // Of the present request, if that origin is allowed.
+    HostCheck host_check = {};
   };
 
   Async<std::optional<HttpResponse>> Authorize(std::shared_ptr<Client> client, const HttpRequest& head);
   Async<HttpAnswer> Answer(std::shared_ptr<Client> client, HttpRequest request);
+  // For a request without a user.
+  Status CheckHost(Client* client, const HttpRequest& request) const;
   // For the methods other than POST.
   HttpResponse AnswerOtherMethod(const Client& client, const HttpRequest& request);
   HttpResponse Respond(Result<std::string> answer, std::string_view origin = {});

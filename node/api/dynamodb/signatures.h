@@ -15,7 +15,8 @@ class Signatures {
   // `env` outlives it.
   explicit Signatures(const ApiEnv* env) : env_(env) {}
 
-  // Without users, any signature or none is accepted. Without the body, all but the signature's value is checked.
+  // Without users, any signature or none is accepted; while the node is closing, any but a user's. Without the body,
+  // all but the signature's value is checked.
   Result<Caller> Verify(const HttpRequest& request, bool has_body);
 
  private:

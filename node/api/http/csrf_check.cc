@@ -11,6 +11,8 @@
 namespace dynamo {
 namespace {
 
+using boost::beast::http::field;
+
 // Top-level names that public DNS does not have.
 constexpr std::array<std::string_view, 4> kPrivateSuffixes = {".localhost", ".local", ".internal", ".svc"};
 
@@ -18,6 +20,17 @@ constexpr char kFetchSite[] = "Sec-Fetch-Site";
 
 HttpResponse Forbidden(std::string_view why) {
   return JsonResponse(HttpStatus::forbidden, "{\"error\":\"" + std::string(why) + "\",\"code\":\"forbidden\"}\n");
+}
+
+Result<std::string> WithoutPort(std::string_view host) {
+  const auto with_port = ParseHostPort(host);
+  return with_port ? Result<std::string>(with_port->host) : ParseHost(host);
+}
+
+bool IsOwnHost(std::string_view host, std::span<const std::string> allowed) {
+  if (IsPrivateHost(host)) return true;
+  const std::string alone = WithoutPort(host).value_or("");
+  return std::ranges::any_of(allowed, [&alone](const std::string& name) { return boost::beast::iequals(name, alone); });
 }
 
 }  // namespace
@@ -30,8 +43,7 @@ std::string_view SiteOf(std::string_view url) {
 }
 
 bool IsPrivateHost(std::string_view host) {
-  const auto with_port = ParseHostPort(host);
-  const auto alone = with_port ? Result<std::string>(with_port->host) : ParseHost(host);
+  const auto alone = WithoutPort(host);
   if (!alone) return false;
   boost::system::error_code error;
   boost::asio::ip::make_address(*alone, error);
@@ -47,28 +59,40 @@ bool IsFromOwnPage(const HttpRequest& request) {
   return site.empty() ? request.count(kConsoleHeader) > 0 : site == "same-origin";
 }
 
-std::optional<HttpResponse> RefuseCrossSiteRequest(const HttpRequest& request, bool open, bool from_page) {
-  namespace beast_http = boost::beast::http;
+std::optional<HttpResponse> RefuseCrossSiteRequest(const HttpRequest& request) {
   const std::string_view fetch_site = request[kFetchSite];
   if (fetch_site == "same-origin") return std::nullopt;
-  const std::string_view host = request[beast_http::field::host];
-  const bool has_origin = request.count(beast_http::field::origin) > 0;
-  const std::string_view origin = SiteOf(request[beast_http::field::origin]);
-  const bool own_page = IsFromOwnPage(request);
-  const bool other_origin = has_origin && (origin.empty() || !(own_page || boost::beast::iequals(origin, host)));
+  const bool has_origin = request.count(field::origin) > 0;
+  const std::string_view origin = SiteOf(request[field::origin]);
+  const bool is_own_origin = IsFromOwnPage(request) || boost::beast::iequals(origin, request[field::host]);
+  const bool other_origin = has_origin && (origin.empty() || !is_own_origin);
   // "none": the user typed the address.
-  if (other_origin || (!fetch_site.empty() && fetch_site != "none")) {
-    return Forbidden("the request comes from a page of another site (see Sec-Fetch-Site, Origin and Host)");
+  if (!other_origin && (fetch_site.empty() || fetch_site == "none")) return std::nullopt;
+  return Forbidden("the request comes from a page of another site (see Sec-Fetch-Site, Origin and Host)");
+}
+
+bool HostCheck::MayBeOfBrowser(const ClientStream& stream, const HttpRequest& request) {
+  if (request.count(field::origin) + request.count(field::referer) + request.count(kConsoleHeader) > 0) return true;
+  if (request[field::user_agent].starts_with("Mozilla/")) return true;
+  if (!is_to_loopback_) is_to_loopback_ = stream.IsToLoopback();
+  return *is_to_loopback_;
+}
+
+std::optional<HttpResponse> HostCheck::Refuse(const ClientStream& stream, const HttpRequest& request,
+                                              std::span<const std::string> allowed) {
+  const std::string_view host = request[field::host];
+  const std::string_view origin = request[field::origin];
+  if (origin.empty() && (host == accepted_host_ || host.empty())) return std::nullopt;
+  if (origin.empty() && IsOwnHost(host, allowed)) {
+    accepted_host_ = host;
+    return std::nullopt;
   }
-  if (!open || (!has_origin && !from_page)) return std::nullopt;
+  if (stream.secured() || request[kFetchSite] == "same-origin" || !MayBeOfBrowser(stream, request)) return std::nullopt;
   // A proxy may replace Host, but Origin and Referer have the name that the browser uses.
-  const bool private_name =
-      has_origin ? IsPrivateHost(origin)
-                 : IsPrivateHost(host) || (own_page && IsPrivateHost(SiteOf(request[beast_http::field::referer])));
-  if (private_name) return std::nullopt;
-  return Forbidden(
-      "without admin-token-file, browsers must use HTTPS, an IP address or a private name, since any site could lead "
-      "its own name here");
+  if (!origin.empty() && IsOwnHost(SiteOf(origin), allowed)) return std::nullopt;
+  if (origin.empty() && IsFromOwnPage(request) && IsOwnHost(SiteOf(request[field::referer]), allowed))
+    return std::nullopt;
+  return Forbidden(kForeignHost);
 }
 
 }  // namespace dynamo

@@ -119,6 +119,18 @@ std::string ClientStream::Client() const {
   return error ? "?" : NameOfPeer(client);
 }
 
+std::string ClientStream::ClientAddress() const {
+  boost::system::error_code error;
+  const auto client = socket_.remote_endpoint(error);
+  return error ? "?" : AddressOfPeer(client).to_string();
+}
+
+bool ClientStream::IsToLoopback() const {
+  boost::system::error_code error;
+  const auto own = socket_.local_endpoint(error);
+  return !error && AddressOfPeer(own).is_loopback();
+}
+
 bool ClientStream::IsLoopback() const {
   boost::system::error_code error;
   const auto client = socket_.remote_endpoint(error);

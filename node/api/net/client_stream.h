@@ -56,6 +56,10 @@ class ClientStream {
   bool is_admin() const { return is_admin_; }
   // The address of the client: "10.0.0.1:4711".
   std::string Client() const;
+  // The same without the port.
+  std::string ClientAddress() const;
+  // Whether the client has connected to a loopback address of this host.
+  bool IsToLoopback() const;
   // Whether the client has a loopback address, so that its bytes cross no network.
   bool IsLoopback() const;
   // Whether there are bytes to read, in the socket or in the buffers of TLS.

@@ -136,6 +136,25 @@ Async<> Connection::Linger(std::chrono::milliseconds timeout) {
   }
 }
 
+void Connection::SetLack(Lack lack, bool lacks) {
+  std::optional<ClientRegister::Client>& registered = registered_.at(static_cast<size_t>(lack));
+  if (lacks && !registered) {
+    registered = register_->Enter(lack, {stream_.ClientAddress(), limiter_->api()});
+  } else if (!lacks && registered) {
+    register_->Leave(lack, *registered, std::chrono::steady_clock::now());
+    registered.reset();
+  }
+}
+
+void Connection::Register(Login login) {
+  SetLack(Lack::kTls, !stream_.secured());
+  if (login != Login::kNotAsked) SetLack(Lack::kLogin, login == Login::kAnonymous);
+}
+
+void Connection::Deregister() {
+  for (const Lack lack : kLacks) SetLack(lack, false);
+}
+
 void Connection::Close() {
   stream_.SendCloseNotify();
   boost::system::error_code ignored;
@@ -202,6 +221,16 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
     for (const auto& [deadline, connection] : idle) connection->Close();
   }
 
+  // Clients without credentials must not keep the health checks out, or the node is restarted.
+  void EvictOldestStranger() {
+    Connection* oldest = nullptr;
+    for (const auto& connection : connections) {
+      if (!connection->is_stranger() || !connection->stream().socket().is_open()) continue;
+      if (oldest == nullptr || connection->opened() < oldest->opened()) oldest = connection.get();
+    }
+    if (oldest != nullptr) oldest->Reset();
+  }
+
   ConnectionLimiter::Slot SlotFor(int descriptor) const {
     if (closed) return ConnectionLimiter::Slot::kNone;
     return limits.connections == nullptr ? ConnectionLimiter::Slot::kServed : limits.connections->Take(descriptor);
@@ -212,6 +241,7 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
     co_await self->serve(connection);
     connection->Close();
     connection->FreeMemory();
+    connection->Deregister();
     if (self->limits.connections != nullptr) self->limits.connections->Return(place);
     self->connections.erase(connection);
     self->open->Set(static_cast<int64_t>(self->connections.size()));
@@ -250,6 +280,7 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
     ::close(descriptor);
     return;
   }
+  if (state_->limits.evicts_strangers && state_->limits.connections->IsNearlyFull()) state_->EvictOldestStranger();
   const ConnectionLimiter::Slot place = state_->SlotFor(descriptor);
   if (place != ConnectionLimiter::Slot::kServed) state_->refused->Add();
   if (place == ConnectionLimiter::Slot::kNone) return;

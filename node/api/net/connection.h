@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/basic_waitable_timer.hpp>
 #include <chrono>
 #include <functional>
@@ -12,6 +13,7 @@
 #include "common/base/bytes.h"
 #include "common/base/metrics.h"
 #include "node/api/net/body_budget.h"
+#include "node/api/net/client_register.h"
 #include "node/api/net/client_stream.h"
 #include "node/api/net/connection_limits.h"
 #include "node/api/net/limits.h"
@@ -23,6 +25,13 @@ enum class TlsStart : uint8_t {
   kReady,             // With TLS, or without it where that is allowed.
   kPlaintextRefused,  // Only an error response may follow.
   kEnded,
+};
+
+// What a request that is served has shown.
+enum class Login : uint8_t {
+  kNotAsked,  // The node has no users, or the request needs none.
+  kAnonymous,
+  kUser,
 };
 
 struct HttpLogin;
@@ -41,11 +50,23 @@ class Connection {
   explicit Connection(Socket socket, const ApiLimits& limits = {})
       : stream_(std::move(socket)),
         last_request_timeout_(limits.last_request_timeout),
-        transfer_memory_(limits.transfer_memory) {}
+        transfer_memory_(limits.transfer_memory),
+        limiter_(limits.connections),
+        register_(limits.client_register) {}
 
   ClientStream& stream() { return stream_; }
   // Of the last HTTP request that had the right password; nullptr: there was none.
   std::shared_ptr<const HttpLogin>& http_login() { return http_login_; }
+  // Enters the client into the ClientRegister, if there is one and the client lacks something.
+  void OnServed(Login login) {
+    if (register_ != nullptr) Register(login);
+  }
+  // Takes it out again, when the connection has ended.
+  void Deregister();
+  // See ApiLimits::evicts_strangers.
+  void Trust() { is_stranger_ = false; }
+  bool is_stranger() const { return is_stranger_; }
+  std::chrono::steady_clock::time_point opened() const { return opened_; }
   // Closes the connection at that time, unless the deadline is changed before.
   void SetDeadline(std::chrono::milliseconds from_now) {
     deadline_ = std::chrono::steady_clock::now() + (refused_ ? std::min(from_now, kRefusalTime) : from_now);
@@ -104,15 +125,23 @@ class Connection {
 
   static constexpr std::chrono::milliseconds kRefusalTime{5000};
 
+  void Register(Login login);
+  void SetLack(Lack lack, bool lacks);
+
   ClientStream stream_;
   std::chrono::milliseconds last_request_timeout_;
   BodyBudget* transfer_memory_;
+  const ConnectionLimiter* limiter_;  // Names the API.
+  ClientRegister* register_;
+  std::array<std::optional<ClientRegister::Client>, kLacks.size()> registered_;  // By Lack.
   BodyReservation memory_{transfer_memory_};
   std::optional<Progress> progress_;  // When Stalls has last seen some.
   std::shared_ptr<const HttpLogin> http_login_;
   bool idle_ = false;
   bool ending_ = false;
   bool refused_ = false;
+  bool is_stranger_ = true;
+  std::chrono::steady_clock::time_point opened_ = std::chrono::steady_clock::now();
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
 };
 

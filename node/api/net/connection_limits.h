@@ -49,6 +49,8 @@ class ConnectionLimiter {
   const std::string& api() const { return api_; }
   // The number of served connections.
   size_t open() const { return served_.load(std::memory_order_relaxed); }
+  // Three quarters of the slots are taken.
+  bool IsNearlyFull() const { return open() >= served_max_.load(std::memory_order_relaxed) / 4 * 3; }
 
   // Changes the limits.
   void Bound(ConnectionBounds bounds);

@@ -7,6 +7,7 @@
 namespace dynamo {
 
 class BodyBudget;
+class ClientRegister;
 class ConnectionLimiter;
 
 struct ApiLimits {
@@ -21,6 +22,10 @@ struct ApiLimits {
   BodyBudget* request_memory = nullptr;      // For the request bodies of all APIs.
   BodyBudget* response_memory = nullptr;     // For the responses of all APIs.
   BodyBudget* redis_key_memory = nullptr;    // For the keys of Redis commands that have many.
+  // Outlives the servers. nullptr: the port demands all that it offers, so no client lacks anything.
+  ClientRegister* client_register = nullptr;
+  // Near the limit of connections, a new one ends the oldest whose client has shown no credentials.
+  bool evicts_strangers = false;
   // Maximum time between two requests.
   std::chrono::milliseconds idle_timeout{std::chrono::minutes(10)};
   // Maximum time to receive a whole request, and to send a whole response, or each part of one that is sent in parts.

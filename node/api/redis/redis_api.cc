@@ -31,12 +31,18 @@ struct RedisLink {
   RedisLink(std::shared_ptr<Connection> socket, ApiEnv api, RedisShard* shard)
       : connection(std::move(socket)),
         metered(std::move(api)),
-        session(
-            &env, shard,
-            {connection->stream().Client(), connection->stream().secured(),
-             [this] { return connection->stream().PeerHasClosed(); },
-             std::bind_front(&usage::MeteredEnv::Admit, &metered), [this] { return connection->stream().HasBytes(); }}),
+        session(&env, shard,
+                {connection->stream().Client(), connection->stream().secured(),
+                 [this] { return connection->stream().PeerHasClosed(); },
+                 std::bind_front(&usage::MeteredEnv::Admit, &metered),
+                 [this] { return connection->stream().HasBytes(); }, OnServed()}),
         read_ended(*env.scope) {}
+
+  std::function<void(bool)> OnServed() {
+    if (env.limits.client_register == nullptr) return nullptr;
+    if (env.auth == nullptr) return [this](bool) { connection->OnServed(Login::kNotAsked); };
+    return [this](bool is_anonymous) { connection->OnServed(is_anonymous ? Login::kAnonymous : Login::kUser); };
+  }
 
   std::shared_ptr<Connection> connection;
   usage::MeteredEnv metered;

@@ -26,16 +26,16 @@ bool RedisClient::IsConsistent(int in_database) const {
   return in_database >= redis::kFirstConsistentDatabase || env->redis->IsConsistent(redis::kBucketType);
 }
 
-bool RedisClient::authenticated() const { return env->auth == nullptr || (user && env->auth->IsValid(*user)); }
+bool RedisClient::authenticated() const { return is_anonymous() || (user && env->auth->IsValid(*user)); }
 
 std::optional<redis::Reply> RedisClient::RefuseSharedMemory() const {
   if (!authenticated()) return redis::Reply::Error("NOAUTH Authentication required.");
-  if (env->auth == nullptr || (user && env->auth->MayUseSharedMemory(*user))) return std::nullopt;
+  if (is_anonymous() || (user && env->auth->MayUseSharedMemory(*user))) return std::nullopt;
   return redis::Reply::Error("NOPERM a user without grants may have 64 KiB of commands or replies waiting");
 }
 
 std::optional<redis::Reply> RedisClient::Refuse(redis::Rights needed, int in_database) const {
-  if (env->auth == nullptr || needed == 0) return std::nullopt;
+  if (is_anonymous() || needed == 0) return std::nullopt;
   if (!user) return redis::Reply::Error("NOAUTH Authentication required.");
   const std::string bucket = std::to_string(in_database);
   for (const auto& [right, permission] : kPermissionsOfRights) {
@@ -48,7 +48,7 @@ std::optional<redis::Reply> RedisClient::Refuse(redis::Rights needed, int in_dat
 }
 
 redis::Rights RedisClient::DeniedIn(int in_database) const {
-  if (env->auth == nullptr) return 0;
+  if (is_anonymous()) return 0;
   const std::string bucket = std::to_string(in_database);
   redis::Rights denied = 0;
   for (const auto& [right, permission] : kPermissionsOfRights) {

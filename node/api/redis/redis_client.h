@@ -57,6 +57,8 @@ struct RedisPeer {
     return Status();
   };
   std::function<bool()> has_sent_more = [] { return false; };  // Than the session has received.
+  // As Connection::OnServed, for a client that is anonymous or not. Empty: no ClientRegister needs to know.
+  std::function<void(bool)> on_served = {};
 };
 
 // A command of a client on its way to the reply.
@@ -87,6 +89,12 @@ struct RedisClient {
   bool with_cluster() const { return env->slot_map != nullptr; }
   // Whether commands of several keys can be one step there.
   bool IsConsistent(int in_database) const;
+  // Whether the client may do everything without a login, since the node has no users or is closing.
+  bool is_anonymous() const { return !user && ServesAnonymous(env->auth); }
+  // Call it for a command that is refused to clients without a login.
+  void OnServed() const {
+    if (peer.on_served) peer.on_served(is_anonymous());
+  }
   // Whether the client may send other commands than AUTH.
   bool authenticated() const;
   // The error reply; nullopt: the client has logged in as a user with a grant, or need not.

@@ -23,8 +23,9 @@ using redis::SessionCommand;
 
 std::optional<redis::Reply> CheckWords(const RedisClient& client, RedisRequest* request) {
   const redis::CommandType* type = request->type;
-  if (!client.authenticated() && (type == nullptr || !type->Has(redis::CommandType::kBeforeAuth))) {
-    return redis::Reply::Error("NOAUTH Authentication required.");
+  if (type == nullptr || !type->Has(redis::CommandType::kBeforeAuth)) {
+    if (!client.authenticated()) return redis::Reply::Error("NOAUTH Authentication required.");
+    client.OnServed();
   }
   if (type == nullptr) {
     client.shard->metrics.OnUnsupported(request->words[0]);
@@ -315,7 +316,7 @@ RedisRequest CheckRedisRequest(const RedisClient& client, redis::Command words, 
 }
 
 std::optional<redis::Reply> RefuseRedisRequest(const RedisClient& client, const RedisRequest& request) {
-  if (client.env->auth == nullptr) return std::nullopt;
+  if (client.is_anonymous()) return std::nullopt;
   const redis::CommandType& type = *request.type;
   redis::Rights needed = redis::RightsNeededBy(type, request.words);
   if (type.Is(SessionCommand::kScript) && SameWord(request.words[1], "load")) needed |= redis::kMayPut;

@@ -311,7 +311,7 @@ Status CheckContainers(const Object& pod, const std::string& where, const Cluste
 
 Status CheckVolumes(const Object& pod, const std::string& where, const ClusterSpec& spec) {
   static const std::set<std::string> own = {"data",  "api-access",         "peer-tls", "client-tls",
-                                            "users", "backup-credentials", "backups"};
+                                            "users", "backup-credentials", "backups",  kLoginVolume};
   for (const json::value& item : kube::ArrayAt(pod, "volumes")) {
     const auto name = NameOfItem(item, where + ".volumes", "name");
     if (!name) return Fail(name.error());

@@ -66,6 +66,9 @@ void AddAwsFields(const RenderInput& input, int port, Object* data) {
     (*data)[field] =
         fmt::format("{}://{}:{}", input.refuses_plaintext ? "https" : "http", input.spec->Endpoint(), port);
   for (const char* region : {"AWS_REGION", "AWS_DEFAULT_REGION"}) (*data)[region] = "us-east-1";
+  for (const char* field : {kAwsKeyIdField, kAwsSecretField}) {
+    if (const auto found = input.login.find(field); found != input.login.end()) (*data)[field] = found->second;
+  }
   if (input.has_users) return;
   // Without any key, an SDK looks for credentials of AWS.
   for (const char* placeholder : {kAwsKeyIdField, kAwsSecretField}) (*data)[placeholder] = "none";
@@ -96,6 +99,18 @@ Object Metadata(const ClusterSpec& spec, const std::string& name) {
           {"namespace", spec.namespace_},
           {"labels", std::move(labels)},
           {"ownerReferences", json::array{std::move(owner)}}};
+}
+
+Object KeepFromPruning() {
+  return {{kSyncOptionsAnnotation, "Prune=false,Delete=false"},
+          {"argocd.argoproj.io/compare-options", "IgnoreExtraneous"}};
+}
+
+Object RetainedMetadata(const ClusterSpec& spec, const std::string& name) {
+  Object metadata = Metadata(spec, name);
+  metadata.erase("ownerReferences");
+  metadata["annotations"] = KeepFromPruning();
+  return metadata;
 }
 
 Object RenderClientService(const ClusterSpec& spec) {
@@ -162,7 +177,7 @@ Object RenderFirstRestore(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
   Object metadata = Metadata(spec, FirstRestoreName(spec.name));
   metadata["labels"].get_object()[kClusterIdLabel] = input.cluster_id;
-  Object asks{{"cluster", spec.name}, {"url", input.restore.url}, {"backup", input.restore.backup}};
+  Object asks{{"cluster", spec.name}, {"url", input.restore.url}, {"backup", input.restore.backup}, {"all", true}};
   if (!input.restore.time.empty()) asks["time"] = input.restore.time;
   return {{"apiVersion", DynamoRestores().api_version()},
           {"kind", DynamoRestores().kind},
@@ -184,9 +199,9 @@ Object RenderBinding(const RenderInput& input) {
   ports.merge(spec.ClientPorts());
   if (ports["redis"] != 0) data["redisPort"] = std::to_string(ports["redis"]);
   if (ports["dynamodb"] != 0) AddAwsFields(input, ports["dynamodb"], &data);
-  for (const auto& [name, value] :
-       {std::pair("ca.crt", &input.client_authorities), {"username", &input.username}, {"password", &input.password}}) {
-    if (!value->empty()) data[name] = *value;
+  if (!input.client_authorities.empty()) data["ca.crt"] = input.client_authorities;
+  for (const char* field : {"username", "password"}) {
+    if (const auto found = input.login.find(field); found != input.login.end()) data[field] = found->second;
   }
   for (auto& entry : data) entry.value() = Base64Encode(entry.value().get_string());
   return {{"apiVersion", "v1"},
@@ -203,7 +218,7 @@ bool IsBinding(const ClusterSpec& spec, const RenderedObject& rendered) {
 Object RenderAdminToken(const ClusterSpec& spec, const std::string& token) {
   return {{"apiVersion", "v1"},
           {"kind", "Secret"},
-          {"metadata", Metadata(spec, spec.AdminSecretName())},
+          {"metadata", RetainedMetadata(spec, spec.AdminSecretName())},
           {"type", "Opaque"},
           {"data", {{"token", Base64Encode(token)}}}};
 }

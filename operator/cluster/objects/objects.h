@@ -1,6 +1,7 @@
 // Renders the Kubernetes objects of a cluster. All functions are pure.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +18,8 @@ inline constexpr char kPeerTlsVolume[] = "peer-tls";  // The pods' volume with t
 inline constexpr char kAdminTokenVariable[] = "DYNAMO_ADMIN_TOKEN_FILE";  // For the node and dynamoctl.
 inline constexpr char kClientTlsVolume[] = "client-tls", kUsersVolume[] = "users";
 inline constexpr char kUsersFileVariable[] = "DYNAMO_AUTH_USERS_FILE";
+inline constexpr char kClosingVariable[] = "DYNAMO_CLOSING";
+inline constexpr char kLoginVolume[] = "dynamoctl-login";
 inline constexpr char kAppliedAnnotation[] = "dynamo.internal/applied";
 
 inline constexpr char kAdminTokenVolume[] = "admin-token", kSiteTlsVolume[] = "site-tls";
@@ -42,10 +45,11 @@ struct RenderInput {
   // Size in each StatefulSet's claim template, which cannot be changed. Empty: as in the spec.
   std::vector<std::string> volume_sizes;
   std::string client_authorities;                     // CA certificates (PEM) that clients need; empty: unknown.
-  std::string username, password;                     // Login for clients; empty: unknown.
+  std::map<std::string, std::string> login;           // For clients, by the fields of the binding Secret.
   std::optional<bool> encrypted;                      // Clients of the running nodes need TLS. nullopt: as in the spec.
   OptionalPorts ports_in_use;                         // Of the running nodes; 0: none. Absent: as in the spec.
-  bool refuses_plaintext = false, has_users = false;  // Of the running nodes.
+  bool refuses_plaintext = false, has_users = false;  // As in ClientsView.
+  bool needs_own_machines = false;                    // See placement.h.
   std::string admin_token;                            // For the Secret that has it.
   bool backup_authority = false;  // The Secret with the credentials for backups has the CA certificate of S3.
   bool pod_monitors = false;      // The API server supports PodMonitors.
@@ -116,6 +120,8 @@ inline bool IsDisruptionBudget(const RenderedObject& rendered) {
 
 // The pods' topologySpreadConstraints before the template is merged.
 kube::json::array TopologySpread(const ClusterSpec& spec);
+// Whether a pod, or the template of one, has the constraint of RenderInput::needs_own_machines.
+bool NeedsOwnMachine(const kube::Object& pod);
 inline constexpr char kZoneLabel[] = "topology.kubernetes.io/zone";  // Of Kubernetes nodes.
 // Names each field of the spec that another one overrides in the pods.
 std::vector<std::string> OverriddenFields(const ClusterSpec& spec);
@@ -126,6 +132,12 @@ std::vector<std::string> ApiNames(const ClusterSpec& spec);
 
 // Name, namespace, labels and owner of every object of the cluster.
 kube::Object Metadata(const ClusterSpec& spec, const std::string& name);
+// The same for a GuardSecret, which gets its owner together with the volumes.
+kube::Object RetainedMetadata(const ClusterSpec& spec, const std::string& name);
+// Annotations for an object without an owner. Where Argo CD tracks by the label app.kubernetes.io/instance, it would
+// take that object for one that was removed from Git.
+kube::Object KeepFromPruning();
+inline constexpr char kSyncOptionsAnnotation[] = "argocd.argoproj.io/sync-options";
 kube::Object SelectorLabels(const ClusterSpec& spec);
 // Kubernetes deletes an object with this reference when the DynamoCluster is deleted.
 kube::Object OwnerReference(const ClusterSpec& spec);

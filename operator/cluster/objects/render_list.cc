@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "operator/cluster/objects/objects.h"
+#include "operator/cluster/placement.h"
 
 namespace dynamo::op {
 
@@ -21,6 +22,9 @@ Result<std::string> RenderList(const std::string& cluster, const std::string& de
   input.default_image = default_image;
   input.ring_formed = true;
   input.pod_monitors = input.cert_manager = true;
+  input.refuses_plaintext = spec->announces_tls;
+  input.has_users = !spec->auth_users_secret.empty();
+  input.needs_own_machines = NeedsOwnMachines(*spec, {}, {});
   input.replicas = SizesOf(*spec);
   kube::json::array items;
   for (RenderedObject& rendered : RenderAll(input)) items.push_back(std::move(rendered.object));

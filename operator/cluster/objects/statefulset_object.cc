@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <map>
 #include <set>
@@ -11,6 +12,7 @@
 #include "operator/cluster/objects/merge_template.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/objects/template_hash.h"
+#include "operator/cluster/placement.h"
 #include "operator/cluster/spec/memory_budget.h"
 #include "operator/cluster/spec/offered.h"
 
@@ -38,6 +40,24 @@ std::string VariableName(const std::string& setting) {
 }
 
 constexpr char kBackupCredentialsDirectory[] = "/etc/dynamo/backup";
+constexpr char kLoginDirectory[] = "/etc/dynamo/login";
+constexpr char kHostnameLabel[] = "kubernetes.io/hostname";
+constexpr char kPodIndexLabel[] = "apps.kubernetes.io/pod-index";
+
+// A certificate that the user provides may lack the name localhost, or ca.crt.
+bool HasLogin(const ClusterSpec& spec) { return !spec.auth_users_secret.empty() && spec.ServesWithoutSecret(); }
+
+// For dynamoctl in the pod. The binding Secret has the same, but only once the ring is formed.
+Object LoginVolume(const ClusterSpec& spec) {
+  const auto source = [](const std::string& secret, std::initializer_list<const char*> keys) {
+    json::array items;
+    for (const char* key : keys) items.push_back(Object{{"key", key}, {"path", key}});
+    return Object{{"secret", {{"name", secret}, {"optional", true}, {"items", std::move(items)}}}};
+  };
+  json::array sources{source(spec.auth_users_secret, {"username", "password", kAwsKeyIdField, kAwsSecretField}),
+                      source(spec.ClientSecretName(), {"ca.crt"})};
+  return {{"name", kLoginVolume}, {"projected", {{"defaultMode", 0440}, {"sources", std::move(sources)}}}};
+}
 
 // A Secret that the nodes mount; see docs/security.md and docs/backup.md.
 struct MountedSecret {
@@ -89,6 +109,7 @@ json::array Mounts(const ClusterSpec& spec) {
                   Object{{"name", "api-access"}, {"mountPath", kTokenDirectory}, {"readOnly", true}}};
   for (const MountedSecret& each : MountedSecrets(spec))
     out.push_back(Object{{"name", each.volume}, {"mountPath", each.directory}, {"readOnly", true}});
+  if (HasLogin(spec)) out.push_back(Object{{"name", kLoginVolume}, {"mountPath", kLoginDirectory}, {"readOnly", true}});
   if (!spec.backup_volume_claim.empty()) out.push_back(Object{{"name", "backups"}, {"mountPath", kBackupsDirectory}});
   return out;
 }
@@ -121,6 +142,14 @@ json::array DecidedEnvironment(const RenderInput& input, const RackSpec& rack) {
   for (const MountedSecret& each : MountedSecrets(spec)) {
     for (const auto& [name, value] : each.variables) out.push_back(Variable(name, value));
   }
+  // Also on the way to TLS between the nodes, which a node does not count as secured.
+  if (spec.auth_users_secret.empty() || spec.tls_peer_mode != "required")
+    out.push_back(Variable("DYNAMO_INSECURE", "true"));
+  if (spec.closing) out.push_back(Variable(kClosingVariable, "true"));
+  if (HasLogin(spec)) {
+    out.push_back(Variable("DYNAMO_LOGIN", kLoginDirectory));
+    out.push_back(Variable("DYNAMO_HTTP", fmt::format("localhost:{}", kHttpPort)));
+  }
   if (input.backup_authority)
     out.push_back(Variable("DYNAMO_BACKUP_S3_CA_FILE", fmt::format("{}/ca.crt", kBackupCredentialsDirectory)));
   return out;
@@ -138,6 +167,8 @@ json::array Arguments(const RenderInput& input, const RackSpec& rack) {
     if (!IsDecidedSetting(setting) && !decided.contains(VariableName(setting)))
       out.emplace_back(fmt::format("--{}={}", setting, value));
   }
+  if (input.spec->ClientPorts().contains("dynamodb") && !input.spec->config.contains("dynamodb-port"))
+    out.emplace_back(fmt::format("--dynamodb-port={}", kDynamodbPort));
   if (const auto budget = BudgetFromRequest(*input.spec))
     out.emplace_back(fmt::format("--{}={}", kMemoryBudgetSetting, *budget));
   // Clients check the certificate against the host in the slot map, and no certificate has the address of a pod.
@@ -229,8 +260,7 @@ void KeepInZone(const std::string& zone, Object* affinity) {
 
 // Spreads the pods over Kubernetes nodes, so that the failure of one affects a single Dynamo node.
 Object AntiAffinity(const ClusterSpec& spec) {
-  const Object term{{"labelSelector", {{"matchLabels", SelectorLabels(spec)}}},
-                    {"topologyKey", "kubernetes.io/hostname"}};
+  const Object term{{"labelSelector", {{"matchLabels", SelectorLabels(spec)}}}, {"topologyKey", kHostnameLabel}};
   Object out;
   if (spec.anti_affinity_required) {
     out["podAntiAffinity"] = Object{{"requiredDuringSchedulingIgnoredDuringExecution", json::array{term}}};
@@ -261,6 +291,7 @@ json::array Volumes(const ClusterSpec& spec) {
     if (each.optional) secret["optional"] = true;
     out.push_back(Object{{"name", each.volume}, {"secret", std::move(secret)}});
   }
+  if (HasLogin(spec)) out.push_back(LoginVolume(spec));
   if (!spec.backup_volume_claim.empty()) {
     out.push_back(Object{{"name", "backups"}, {"persistentVolumeClaim", {{"claimName", spec.backup_volume_claim}}}});
   }
@@ -285,7 +316,7 @@ Object PodSpec(const RenderInput& input, const RackSpec& rack) {
 
 // The variables of envFrom and of Services are unknown here, and may be settings of the node. Those of `env` take
 // precedence, so each setting that the operator decides gets one. The node takes an empty one as not set.
-void KeepDecidedSettings(const ClusterSpec& spec, Object* pod) {
+void KeepDecidedSettings(Object* pod) {
   Object& node = pod->at("containers").as_array().at(0).as_object();
   const bool links = kube::BoolAt(*pod, "enableServiceLinks");
   if (kube::ArrayAt(node, "envFrom").empty() && !links) return;
@@ -293,8 +324,7 @@ void KeepDecidedSettings(const ClusterSpec& spec, Object* pod) {
   auto settings = DecidedSettings();
   // A Service named dynamo-redis would set it to a URL.
   if (links) settings.emplace_back("redis-port", "");
-  // Only with the setting, so that the pods of other clusters stay as they are.
-  if (links && spec.config.contains("dynamodb-port")) settings.emplace_back("dynamodb-port", "");
+  if (links) settings.emplace_back("dynamodb-port", "");
   for (const auto& [setting, value] : settings) {
     // Without its file of settings a node might ask for no login. Variables override that file.
     if (setting == "config") continue;
@@ -302,6 +332,41 @@ void KeepDecidedSettings(const ClusterSpec& spec, Object* pod) {
     const auto is_it = [&name](const json::value& there) { return kube::StringAt(there.get_object(), "name") == name; };
     if (std::ranges::none_of(variables, is_it)) variables.push_back(Variable(name, value));
   }
+}
+
+// Unlike a required anti-affinity, it lets pods share machines once each machine has one, and leaves the other pods
+// alone.
+Object OwnMachineConstraint(const ClusterSpec& spec) {
+  json::array first;
+  for (int index = 0; index < FirstPodsOfARack(spec); ++index) first.emplace_back(std::to_string(index));
+  const Object is_first{{"key", kPodIndexLabel}, {"operator", "In"}, {"values", std::move(first)}};
+  return {{"maxSkew", 1},
+          {"topologyKey", kHostnameLabel},
+          {"whenUnsatisfiable", "DoNotSchedule"},
+          {"nodeTaintsPolicy", "Honor"},
+          {"labelSelector", {{"matchLabels", SelectorLabels(spec)}, {"matchExpressions", json::array{is_first}}}}};
+}
+
+Object ZoneConstraint(const ClusterSpec& spec) {
+  return {{"maxSkew", 1},
+          {"topologyKey", kZoneLabel},
+          {"whenUnsatisfiable", "ScheduleAnyway"},
+          {"labelSelector", {{"matchLabels", SelectorLabels(spec)}}}};
+}
+
+// After the template is merged, whose constraints go first. Kubernetes refuses two of the same key and kind.
+void AddSpread(const RenderInput& input, Object* pod) {
+  json::array& constraints = pod->at("topologySpreadConstraints").as_array();
+  const auto add = [&constraints](Object constraint) {
+    const auto is_same = [&constraint](const json::value& there) {
+      return std::ranges::all_of(std::array{"topologyKey", "whenUnsatisfiable"}, [&](const char* field) {
+        return there.is_object() && kube::StringAt(there.get_object(), field) == kube::StringAt(constraint, field);
+      });
+    };
+    if (std::ranges::none_of(constraints, is_same)) constraints.push_back(std::move(constraint));
+  };
+  add(ZoneConstraint(*input.spec));
+  if (input.needs_own_machines) add(OwnMachineConstraint(*input.spec));
 }
 
 // The label with the cluster ID identifies the owner of a volume when all other objects are
@@ -326,9 +391,16 @@ Object VolumeClaim(const RenderInput& input, size_t rack) {
 json::array TopologySpread(const ClusterSpec& spec) {
   if (!spec.topology_spread.empty()) return spec.topology_spread;
   return {Object{{"maxSkew", 1},
-                 {"topologyKey", "kubernetes.io/hostname"},
+                 {"topologyKey", kHostnameLabel},
                  {"whenUnsatisfiable", "ScheduleAnyway"},
                  {"labelSelector", {{"matchLabels", SelectorLabels(spec)}}}}};
+}
+
+bool NeedsOwnMachine(const Object& pod) {
+  return std::ranges::any_of(kube::ArrayAt(pod, "spec.topologySpreadConstraints"), [](const json::value& constraint) {
+    const json::array& expressions = kube::ArrayAt(constraint.get_object(), "labelSelector.matchExpressions");
+    return !expressions.empty() && kube::StringAt(expressions.front().get_object(), "key") == kPodIndexLabel;
+  });
 }
 
 Object RenderStatefulSet(const RenderInput& input, size_t rack_index) {
@@ -344,7 +416,8 @@ Object RenderStatefulSet(const RenderInput& input, size_t rack_index) {
   MergeTemplate(spec.pod_template, &pods);
   Object& pod = Within(pods, "spec");
   if (!rack.zone.empty()) KeepInZone(rack.zone, &Within(pod, "affinity"));
-  KeepDecidedSettings(spec, &pod);
+  if (spec.topology_spread.empty()) AddSpread(input, &pod);
+  KeepDecidedSettings(&pod);
   return {{"apiVersion", "apps/v1"},
           {"kind", "StatefulSet"},
           {"metadata", std::move(metadata)},
@@ -369,12 +442,10 @@ std::vector<std::string> OverriddenFields(const ClusterSpec& spec) {
         "both");
   }
   if (spec.network_policy && kube::BoolAt(spec.pod_template, "spec.hostNetwork")) {
-    out.emplace_back(
-        "spec.networkPolicy: it does not protect pods with spec.podTemplate.spec.hostNetwork; use "
-        "spec.admin.authentication and spec.tls.peers");
+    out.emplace_back("spec.networkPolicy: it does not protect pods with spec.podTemplate.spec.hostNetwork");
   }
   if (!spec.tls_extra_names.empty() && !spec.ServesWithoutSecret())
-    out.emplace_back("spec.tls.extraNames: it needs spec.tls.clients, and no spec.tls.clientsSecret");
+    out.emplace_back("spec.tls.extraNames: it needs TLS for clients, and no spec.tls.clientsSecret");
   for (const std::string& name : spec.tls_extra_names) {
     if (name.find_first_not_of("0123456789.") == std::string::npos)
       out.push_back(fmt::format("spec.tls.extraNames: {} is an address; use a DNS name", name));

@@ -37,7 +37,9 @@ std::string TemplateHashOf(const ClusterSpec& spec, const RackSpec& rack) {
   if (!spec.image_pull_secrets.empty()) fields["imagePullSecrets"] = spec.image_pull_secrets;
   if (!spec.auth_users_secret.empty()) fields["authUsersSecret"] = spec.auth_users_secret;
   if (spec.IsSite()) fields["siteSecret"] = spec.sites.tls_secret;
-  if (spec.admin_token) fields["adminToken"] = true;
+  if (spec.closing) fields["closing"] = true;
+  // Otherwise pods get the token together with their users, or with the release whose users close the admin port.
+  if (spec.named.token) fields["adminToken"] = true;
   if (!spec.backup_credentials_secret.empty()) fields["backupCredentialsSecret"] = spec.backup_credentials_secret;
   if (!spec.backup_volume_claim.empty()) fields["backupVolumeClaim"] = spec.backup_volume_claim;
   if (!spec.pod_template.empty()) fields["podTemplate"] = spec.pod_template;

@@ -22,6 +22,12 @@ std::optional<std::string> ModeOfMembers(const Observed& observed) {
   return common;
 }
 
+// The end of an advice to switch TLS between the nodes off.
+std::string WithInsecure(const ClusterSpec& spec) {
+  if (spec.insecure) return "";
+  return ". Meanwhile that needs spec.insecure: true, and auth.enabled: true keeps the other ports closed";
+}
+
 }  // namespace
 
 std::optional<Action> TakeBackPeerTls(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
@@ -68,7 +74,8 @@ std::optional<Wait> WhyNotOtherCertificates(const ClusterSpec& spec, const Clust
   if (status.ring_epoch > 0 && observed.certificates && observed.certificates->moves_to_cert_manager) {
     return Wait{"AuthorityUntrusted",
                 "the nodes trust the operator's certificate authority, not that of spec.tls.issuerRef: set tls.peers "
-                "to Disabled, and to CertManager once status.tls.peers is off",
+                "to Disabled, and to CertManager once status.tls.peers is off" +
+                    WithInsecure(spec),
                 true};
   }
   for (const RackView& rack : observed.racks) {
@@ -78,10 +85,11 @@ std::optional<Wait> WhyNotOtherCertificates(const ClusterSpec& spec, const Clust
     if (now.empty() || now == wanted || both_theirs) continue;
     return Wait{"AuthorityUntrusted",
                 fmt::format("the nodes trust the certificate authority of the Secret {}, not that of {}: set tls.peers "
-                            "to Disabled{}, and to the new value once status.tls.peers is off",
+                            "to Disabled{}, and to the new value once status.tls.peers is off{}",
                             now, wanted,
                             now == spec.PeerCertificateName() ? " and remove tls.peersSecret"
-                                                              : " and tls.peersSecret to " + now),
+                                                              : " and tls.peersSecret to " + now,
+                            WithInsecure(spec)),
                 true};
   }
   return std::nullopt;

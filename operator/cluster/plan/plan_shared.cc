@@ -41,6 +41,7 @@ std::string TransferProgress(const admin::Topology& ring) {
 
 std::string FormatDuration(int64_t milliseconds) {
   const int64_t seconds = milliseconds / 1000;
+  if (seconds >= 3600 && seconds % 3600 == 0) return fmt::format("{}h", seconds / 3600);
   return seconds < 60 ? fmt::format("{}s", seconds) : fmt::format("{}m{}s", seconds / 60, seconds % 60);
 }
 

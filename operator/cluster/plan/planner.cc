@@ -4,11 +4,13 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/plan/detect_lost_volume.h"
 #include "operator/cluster/plan/explain_wait.h"
 #include "operator/cluster/plan/plan_identity.h"
+#include "operator/cluster/plan/plan_security.h"
 #include "operator/cluster/plan/plan_shared.h"
 #include "operator/cluster/plan/plan_sites.h"
 #include "operator/cluster/plan/precedence.h"
@@ -84,7 +86,9 @@ bool NeedsMarks(const ClusterStatus& status, const Observed& observed) {
   return std::ranges::any_of(observed.nodes, [&status](const NodeView& node) { return HasWrongMark(node, status); });
 }
 
+// Also of each GuardSecret.
 bool AnyVolumeOwned(const Observed& observed, bool owned) {
+  if (std::ranges::count(observed.guards, owned, &GuardSecret::owned) > 0) return true;
   return std::ranges::any_of(observed.nodes, [owned](const NodeView& node) {
     return !node.volume_uid.empty() && !node.volume_deleting && node.volume_owned == owned;
   });
@@ -149,10 +153,10 @@ struct Rule {
   std::optional<Action> (*begin)(const ClusterSpec&, const ClusterStatus&, const Observed&);
 };
 constexpr Rule kRules[] = {
-    {Wish::kReplace, BeginReplacing},   {Wish::kSleep, BeginHibernateOrWake}, {Wish::kMend, BeginMending},
-    {Wish::kScale, HandleExtraPod},     {Wish::kScale, BeginScaleUp},         {Wish::kPeerMode, BeginPeerMode},
-    {Wish::kGrow, BeginGrowing},        {Wish::kRestart, BeginRestarting},    {Wish::kScale, BeginScaleOrCapacity},
-    {Wish::kCompare, BeginAntiEntropy},
+    {Wish::kReplace, BeginReplacing},     {Wish::kSleep, BeginHibernateOrWake}, {Wish::kMend, BeginMending},
+    {Wish::kScale, HandleExtraPod},       {Wish::kScale, BeginScaleUp},         {Wish::kPeerMode, BeginPeerMode},
+    {Wish::kPeerMode, BeginSecurityStep}, {Wish::kGrow, BeginGrowing},          {Wish::kRestart, BeginRestarting},
+    {Wish::kScale, BeginScaleOrCapacity}, {Wish::kCompare, BeginAntiEntropy},
 };
 
 std::optional<Wait> WaitForNode(const Observed& observed) {
@@ -348,6 +352,9 @@ Action PlanNext(const ClusterSpec& spec, const ClusterStatus& status, const Obse
   }
   if (auto first = CheckIdentity(spec, status, observed)) return *first;
   if (spec.delete_volumes_with_cluster && AnyVolumeOwned(observed, false)) return OwnVolumes{true};
+  if (std::ranges::any_of(observed.nodes, &NodeView::volume_prunable))
+    return OwnVolumes{spec.delete_volumes_with_cluster};
+  if (auto security = RecordSecurity(spec, status, observed)) return *security;
   const bool trusted = !WhyNotOtherCertificates(spec, status, observed);
   if (auto certificates = trusted ? MaintainCertificates(spec, status, observed) : std::nullopt) return *certificates;
   if (!trusted && NeedsMarks(status, observed)) return MarkVolumes{};
@@ -443,6 +450,9 @@ struct Describe {
   std::string operator()(const RestartPod& a) const { return fmt::format("RestartPod({})", a.node); }
   std::string operator()(const CertificateStep& a) const { return fmt::format("CertificateStep({})", ToString(a)); }
   std::string operator()(const SetPeerMode& a) const { return fmt::format("SetPeerMode({})", a.mode); }
+  std::string operator()(const SetSecurity& a) const {
+    return fmt::format("SetSecurity({} {})", kube::json::serialize(ToJson(a.security)), a.peer_mode);
+  }
   std::string operator()(const GrowVolume& a) const { return fmt::format("GrowVolume({} {})", a.node, a.size); }
   std::string operator()(const OwnVolumes& a) const { return fmt::format("OwnVolumes({})", a.owned); }
   std::string operator()(const OrphanPods& a) const { return fmt::format("OrphanPods({})", a.rack); }

@@ -116,7 +116,7 @@ struct GrowVolume {
   std::string node, volume_uid, size;
   friend bool operator==(const GrowVolume&, const GrowVolume&) = default;
 };
-// Sets whether the volumes are deleted with the DynamoCluster.
+// Sets whether the volumes and each GuardSecret are deleted with the DynamoCluster, and keeps them from being pruned.
 struct OwnVolumes {
   bool owned = false;
   friend bool operator==(const OwnVolumes&, const OwnVolumes&) = default;
@@ -133,6 +133,13 @@ struct SetPeerMode {
   friend bool operator==(const SetPeerMode&, const SetPeerMode&) = default;
 };
 
+// Records what the cluster has reached, and so what nodes start with.
+struct SetSecurity {
+  Security security;
+  std::string peer_mode = {};  // As by SetPeerMode, which saves a rollout; empty: it stays.
+  friend bool operator==(const SetSecurity&, const SetSecurity&) = default;
+};
+
 // Requests operations of the admin API from a member, by their types. One that is refused does not hold up the rest.
 struct UpdateSites {
   std::vector<std::pair<std::string, admin::SiteOperation>> operations;
@@ -141,7 +148,7 @@ struct UpdateSites {
 
 using Action = std::variant<Wait, Settled, ChooseClusterId, Record, Finish, ApplyObjects, FormRing, AskNode, ScaleRack,
                             RemoveVolume, Suspect, DropVolume, RestartPod, GrowVolume, OwnVolumes, OrphanPods,
-                            CertificateStep, SetPeerMode, MarkVolumes, UpdateSites>;
+                            CertificateStep, SetPeerMode, MarkVolumes, UpdateSites, SetSecurity>;
 
 // While a part of the spec is refused, the objects and the pods' template stay as they are. Nodes still join, leave and
 // are replaced, and certificates are renewed.

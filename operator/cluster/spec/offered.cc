@@ -23,7 +23,8 @@ constexpr NotOffered kFields[] = {
     {"replication.hintedHandoff", "only true is supported", {"true"}},
 };
 
-// Settings of the nodes in spec.config. Those of TLS and users take effect unless spec.tls or spec.auth is set.
+// Settings of the nodes in spec.config. Those of TLS and users take effect with spec.insecure, unless spec.tls or
+// spec.auth is set.
 constexpr NotOffered kSettings[] = {
     {"http-port", "must be 8098; for another port, create a Service with targetPort http", {"8098"}},
     {"pb-port", "must be 8087; for another port, create a Service with targetPort pb", {"8087"}},
@@ -32,6 +33,9 @@ constexpr NotOffered kSettings[] = {
     {"tls-admin", "must be off; the operator and the probes use the admin port without TLS", {"off", "false"}},
     {"tls-admin-folder", "cannot be set; the operator and the probes use the admin port without TLS"},
     {"admin-token-file", "cannot be set; use spec.admin.authentication"},
+    {"insecure", "cannot be set; use spec.insecure"},
+    {"closing", "cannot be set; the operator closes the cluster unless spec.insecure is set"},
+    {"secrets", "cannot be set; use spec.tls and spec.auth"},
     {"listen-address", "must be :: or, for Kubernetes nodes without IPv6, 0.0.0.0", {"::", "0.0.0.0"}},
     {"advertise-address", "cannot be set; it is the address of the pod"},
     {"name", "cannot be set; it is the name of the pod"},

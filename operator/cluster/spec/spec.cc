@@ -209,16 +209,16 @@ Status ReadTls(const Object& object, ClusterSpec* spec) {
   spec->tls_rotate_token = TextAt(object, "spec.tls.rotateToken");
   spec->tls_clients_secret = StringAt(object, "spec.tls.clientsSecret");
   const std::string peers = StringAt(object, "spec.tls.peers"), clients = StringAt(object, "spec.tls.clients");
-  if (peers == "OperatorManaged") spec->tls_peers = ClusterSpec::PeerTls::kOperatorManaged;
-  if (peers == "CertManager") spec->tls_peers = ClusterSpec::PeerTls::kCertManager;
+  if (peers == "OperatorManaged") spec->named.peers = ClusterSpec::PeerTls::kOperatorManaged;
+  if (peers == "CertManager") spec->named.peers = ClusterSpec::PeerTls::kCertManager;
   const bool named_here = peers == "OperatorManaged" || peers == "CertManager";
   // Still used while the cluster changes back to plaintext.
-  if (!named_here) spec->tls_peers_secret = StringAt(object, "spec.tls.peersSecret");
-  if (clients == "Optional") spec->tls_clients = ClusterSpec::ClientTls::kOptional;
-  if (clients == "Required") spec->tls_clients = ClusterSpec::ClientTls::kRequired;
+  if (!named_here) spec->named.peers_secret = StringAt(object, "spec.tls.peersSecret");
+  if (clients == "Optional") spec->named.clients = ClusterSpec::ClientTls::kOptional;
+  if (clients == "Required") spec->named.clients = ClusterSpec::ClientTls::kRequired;
   if (peers == "SecretRef") {
-    spec->tls_peers = ClusterSpec::PeerTls::kSecretRef;
-    if (spec->tls_peers_secret.empty()) return wrong("peersSecret", "peers: SecretRef requires the name of a Secret");
+    spec->named.peers = ClusterSpec::PeerTls::kSecretRef;
+    if (spec->named.peers_secret.empty()) return wrong("peersSecret", "peers: SecretRef requires the name of a Secret");
   } else if (!peers.empty() && !named_here && peers != "Disabled") {
     return wrong("peers", "must be OperatorManaged, SecretRef, CertManager or Disabled");
   }
@@ -232,26 +232,49 @@ Status ReadTls(const Object& object, ClusterSpec* spec) {
       return wrong("extraNames", fmt::format("\"{}\" is no DNS name, such as kv.example.org or *.example.org", name));
     spec->tls_extra_names.push_back(name);
   }
-  return spec->AsksForPeerCertificate() ? ReadIssuer(object, &spec->tls_issuer) : Status{};
+  return spec->named.peers == ClusterSpec::PeerTls::kCertManager ? ReadIssuer(object, &spec->tls_issuer) : Status{};
 }
 
-// Must follow ReadTls.
 Status ReadAuth(const Object& object, ClusterSpec* spec) {
-  if (!BoolAt(object, "spec.auth.enabled", false)) return {};
-  spec->auth_users_secret = StringAt(object, "spec.auth.usersSecret");
-  spec->auth_by_resources = spec->auth_users_secret.empty();
-  if (spec->auth_by_resources) spec->auth_users_secret = UsersSecretName(spec->name);
-  if (spec->tls_clients != ClusterSpec::ClientTls::kDisabled) return {};
-  return Fail(
-      Errc::kInvalidArgument,
-      "spec.auth.enabled: requires spec.tls.clients Optional or Required; otherwise passwords are sent in plaintext");
+  spec->named.logins = BoolAt(object, "spec.auth.enabled", false);
+  spec->named.users_secret = StringAt(object, "spec.auth.usersSecret");
+  const std::string grace = StringAt(object, "spec.clientGracePeriod");
+  if (grace.empty()) return {};
+  const auto milliseconds = ParseMilliseconds(grace);
+  if (!milliseconds) return NoDuration("spec.clientGracePeriod", grace);
+  spec->client_grace_ms = *milliseconds;
+  return {};
 }
 
 Status ReadAdmin(const Object& object, ClusterSpec* spec) {
   const std::string authentication = StringAt(object, "spec.admin.authentication");
-  spec->admin_token = authentication == "Token";
-  if (authentication.empty() || authentication == "None" || spec->admin_token) return {};
+  spec->named.token = authentication == "Token";
+  if (authentication.empty() || authentication == "None" || spec->named.token) return {};
   return Fail(Errc::kInvalidArgument, "spec.admin.authentication: expected None or Token");
+}
+
+// Must follow ReadConfig, ReadAdmin, ReadTls and ReadAuth.
+Status UseWantedSecurity(const Object& /*object*/, ClusterSpec* spec) {
+  spec->Use(spec->WantedSecurity());
+  return {};
+}
+
+// The operator would replace such a setting by its own, and take the cluster for an open one meanwhile. Must follow
+// ReadConfig, ReadTls and ReadAuth.
+Status CheckOwnSecuritySettings(const Object& /*object*/, ClusterSpec* spec) {
+  if (spec->insecure) return {};
+  const std::pair<const char*, bool> settings[] = {
+      {"auth-users-file", spec->named.logins},
+      {"tls-peer-folder", spec->named.peers != ClusterSpec::PeerTls::kDisabled},
+      {"tls-client-folder", spec->named.clients != ClusterSpec::ClientTls::kDisabled}};
+  for (const auto& [setting, is_overridden] : settings) {
+    if (is_overridden || !spec->config.contains(setting)) continue;
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("spec.config.{}: the operator secures the cluster; name your own Secrets in spec.auth and "
+                            "spec.tls, or set spec.insecure to keep the setting",
+                            setting));
+  }
+  return {};
 }
 
 Status ReadUpdate(const Object& object, ClusterSpec* spec) {
@@ -398,7 +421,7 @@ Status CheckServiceSize(const Object& object) {
                           bytes, kSpecBytesMax));
 }
 
-// Must follow ReadConfig, ReadPod and ReadAdmin.
+// Must follow ReadPod and UseWantedSecurity.
 Status ReadTemplates(const Object& object, ClusterSpec* spec) {
   const Object& pods = ObjectAt(object, "spec.podTemplate");
   const Object& service = ObjectAt(object, "spec.serviceTemplate");
@@ -518,6 +541,7 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   spec.image = StringAt(object, "spec.image");
   spec.paused = BoolAt(object, "spec.paused");
   spec.hibernated = BoolAt(object, "spec.hibernated");
+  spec.insecure = BoolAt(object, "spec.insecure");
   spec.partitions = IntAt(object, "spec.ring.partitions", 256);
   spec.factor = SmallAt(object, "spec.replication.factor", 3);
   spec.read_quorum = spec.write_quorum = spec.factor / 2 + 1;
@@ -534,13 +558,53 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   spec.restore_backup = StringAt(object, "spec.restoreFrom.backup");
   spec.restore_time = StringAt(object, "spec.restoreFrom.time");
   spec.ignored = IgnoredFields(object, spec.read_quorum);
-  for (const auto read :
-       {CheckAllWasRead, ReadStorage, ReadSites, ReadConfig, ReadPod, ReadAdmin, ReadTemplates, CheckMemory,
-        ReadMonitoring, ReadBackground, ReadReplacement, ReadUpdate, ReadTls, ReadAuth, CheckObjectNames}) {
+  for (const auto read : {CheckAllWasRead, ReadStorage, ReadSites, ReadConfig, ReadPod, ReadAdmin, ReadTls, ReadAuth,
+                          UseWantedSecurity, ReadTemplates, CheckMemory, ReadMonitoring, ReadBackground,
+                          ReadReplacement, ReadUpdate, CheckOwnSecuritySettings, CheckObjectNames}) {
     const Status status = read(object, &spec);
     if (!status && !spec.refused) spec.refused = Trouble{"SpecInvalid", status.error().message};
   }
   return spec;
+}
+
+Security ClusterSpec::NamedSecurity() const {
+  Security security{.has_token = named.token};
+  if (named.logins) security.logins = Mode::kRequired;
+  if (named.clients == ClientTls::kOptional) security.client_tls = Mode::kOptional;
+  if (named.clients == ClientTls::kRequired) security.client_tls = Mode::kRequired;
+  return security;
+}
+
+Security ClusterSpec::WantedSecurity() const {
+  if (insecure) return NamedSecurity();
+  const Security defaults{.has_defaults = true,
+                          .has_token = true,
+                          .logins = Mode::kRequired,
+                          .client_tls = service_type == "ClusterIP" ? Mode::kOptional : Mode::kRequired};
+  return HigherOf(NamedSecurity(), defaults);
+}
+
+void ClusterSpec::Use(const Security& reached) {
+  const bool has_users = reached.logins != Mode::kOff;
+
+  // Nodes that have TLS keep it, also before the defaults apply.
+  const bool keeps_peer_tls = !insecure && tls_peer_mode != "off";
+  const bool peers_by_default = named.peers == PeerTls::kDisabled && (reached.has_defaults || keeps_peer_tls);
+  tls_peers = peers_by_default ? PeerTls::kOperatorManaged : named.peers;
+  tls_peers_secret = peers_by_default ? "" : named.peers_secret;
+
+  // Nodes take no password in plaintext.
+  tls_clients = has_users || reached.client_tls != Mode::kOff ? ClientTls::kOptional : ClientTls::kDisabled;
+  if (reached.client_tls == Mode::kRequired) tls_clients = ClientTls::kRequired;
+  announces_tls = (reached.has_defaults ? WantedSecurity() : NamedSecurity()).client_tls == Mode::kRequired;
+
+  auth_by_resources = has_users && named.users_secret.empty();
+  auth_users_secret = has_users ? named.users_secret : "";
+  if (auth_by_resources) auth_users_secret = UsersSecretName(name);
+  closing = reached.logins == Mode::kOptional;
+
+  // Users close the admin port, so the operator needs the token.
+  admin_token = reached.has_token || has_users || config.contains("auth-users-file");
 }
 
 std::vector<int> SizesOf(const ClusterSpec& spec, std::vector<int> now) {
@@ -571,6 +635,8 @@ OptionalPorts ClusterSpec::ClientPorts() const {
       std::from_chars(setting->second.data(), setting->second.data() + setting->second.size(), port);
     if (port != 0) ports.emplace(api, port);
   }
+  const bool is_free = std::ranges::count(ports, kDynamodbPort, &OptionalPorts::value_type::second) == 0;
+  if (is_free && !config.contains("dynamodb-port")) ports.emplace("dynamodb", kDynamodbPort);
   return ports;
 }
 

@@ -10,6 +10,7 @@
 
 #include "common/base/result.h"
 #include "common/kube/kube_object.h"
+#include "operator/cluster/spec/security.h"
 #include "operator/cluster/spec/sites_spec.h"
 
 namespace dynamo::op {
@@ -40,8 +41,9 @@ struct Trouble {
 };
 
 // The client APIs that a setting NAME-port switches on, with their usual ports. NAME also names the port in pods and in
-// the Service.
-inline constexpr std::pair<std::string_view, int> kOptionalApis[] = {{"redis", 6379}, {"dynamodb", 8000}};
+// the Service. That of DynamoDB is on unless its setting is 0.
+inline constexpr int kDynamodbPort = 8000;
+inline constexpr std::pair<std::string_view, int> kOptionalApis[] = {{"redis", 6379}, {"dynamodb", kDynamodbPort}};
 using OptionalPorts = std::map<std::string, int, std::less<>>;
 inline bool IsOptionalApi(std::string_view name) {
   return std::ranges::count(kOptionalApis, name, &std::pair<std::string_view, int>::first) > 0;
@@ -92,19 +94,36 @@ struct ClusterSpec {
   bool gate_plus_one = true;  // QuorumPlusOne: a restart leaves one owner more than a quorum.
   enum class PeerTls { kDisabled, kOperatorManaged, kSecretRef, kCertManager };
   enum class ClientTls { kDisabled, kOptional, kRequired };
+  // What the resource says of security. Unless it is `insecure`, these can only ask for more than the defaults.
+  struct Named {
+    PeerTls peers = PeerTls::kDisabled;
+    ClientTls clients = ClientTls::kDisabled;
+    bool logins = false, token = false;
+    std::string peers_secret = {}, users_secret = {};
+  };
+  Named named;
+  bool insecure = false;
+  // For clients to take up a login, TLS or a new certificate authority before nodes demand it.
+  int64_t client_grace_ms = 24 * 3600 * 1000;
+  // ---- What new pods get; see Use.
   PeerTls tls_peers = PeerTls::kDisabled;
   ClientTls tls_clients = ClientTls::kDisabled;
-  std::string tls_peers_secret, tls_clients_secret;  // Provided by the user; empty: the default names.
-  std::vector<std::string> tls_extra_names;          // DNS names besides those of the Service.
-  IssuerRef tls_issuer;                              // For kCertManager.
-  std::string tls_rotate_token;                      // A change requests a new certificate authority.
-  std::string auth_users_secret;                     // Holds users.yaml; empty: authentication is off.
-  bool auth_by_resources = false;                    // The operator writes it from the DynamoUsers.
-  std::string backup_credentials_secret;             // Holds the keys for S3; empty: there is none.
-  std::string backup_volume_claim;                   // Shared by all nodes; empty: there is none.
-  std::string restore_url, restore_backup;           // What a new cluster begins with; an empty backup: the latest.
-  std::string restore_time;                          // Of its tables, which then come from the log.
-  std::string cluster_domain = "cluster.local";      // DNS domain of the Kubernetes cluster, not from the resource.
+  bool announces_tls = false;      // Nodes refuse plaintext, or will, so all addresses in the Secrets have https.
+  std::string tls_peers_secret;    // Provided by the user; empty: the default name.
+  std::string auth_users_secret;   // Holds users.yaml; empty: authentication is off.
+  bool auth_by_resources = false;  // The operator writes it from the DynamoUsers.
+  bool closing = false;            // Nodes also serve clients without a login.
+  bool admin_token = false;        // Nodes refuse administrators without the token in AdminSecretName().
+  // ----
+  std::string tls_clients_secret;                // Provided by the user; empty: the default name.
+  std::vector<std::string> tls_extra_names;      // DNS names besides those of the Service.
+  IssuerRef tls_issuer;                          // For kCertManager.
+  std::string tls_rotate_token;                  // A change requests a new certificate authority.
+  std::string backup_credentials_secret;         // Holds the keys for S3; empty: there is none.
+  std::string backup_volume_claim;               // Shared by all nodes; empty: there is none.
+  std::string restore_url, restore_backup;       // What a new cluster begins with; an empty backup: the latest.
+  std::string restore_time;                      // Of its tables, which then come from the log.
+  std::string cluster_domain = "cluster.local";  // DNS domain of the Kubernetes cluster, not from the resource.
   // From the status. Running nodes change between plaintext and TLS by way of "optional".
   std::string tls_peer_mode = "off";
   SitesSpec sites;
@@ -115,8 +134,14 @@ struct ClusterSpec {
   kube::Object affinity;
   kube::json::array tolerations, topology_spread, image_pull_secrets;
   bool anti_affinity_required = false;
-  bool admin_token = false;  // Nodes refuse administrators without the token in AdminSecretName().
   int64_t termination_grace_seconds = 120;
+
+  // Where the steps end.
+  Security WantedSecurity() const;
+  // Without the defaults.
+  Security NamedSecurity() const;
+  // Sets what new pods get in a cluster that has reached this. It depends on tls_peer_mode.
+  void Use(const Security& reached);
 
   std::string HeadlessName() const { return name + "-nodes"; }
   std::string AuthorityName() const { return name + "-ca"; }
@@ -145,8 +170,9 @@ struct ClusterSpec {
   OptionalPorts ClientPorts() const;
 };
 
-// A field with an invalid value is refused, and the rest is read. The CRD's rules reject the same, but a resource may
-// be older than its rules. kInvalidArgument: without the field, which the message names, the nodes are unknown.
+// The result uses WantedSecurity. A field with an invalid value is refused, and the rest is read. The CRD's rules
+// reject the same, but a resource may be older than its rules. kInvalidArgument: without the field, which the message
+// names, the nodes are unknown.
 Result<ClusterSpec> ParseSpec(const kube::Object& object);
 
 // The number of nodes that each rack should have, given what they have: nodes join the smallest rack, and leave the

@@ -18,21 +18,25 @@ using kube::Object;
 using kube::StringAt;
 namespace json = kube::json;
 
+constexpr char kAll[] = "*";
+
 Object GrantIn(const Object& grant) {
   Object out{{"permissions", kube::ArrayAt(grant, "permissions")}};
   const std::string type = StringAt(grant, "type"), bucket = StringAt(grant, "bucket");
-  if (type.empty()) {
+  // The definition refuses new grants that leave a field out.
+  const bool has_all_buckets = bucket.empty() || bucket == kAll;
+  if (type.empty() || (type == kAll && has_all_buckets)) {
     out["on"] = "any";
     return out;
   }
   Object on{{"type", type}};
-  if (!bucket.empty()) on["bucket"] = bucket;
+  if (!has_all_buckets) on["bucket"] = bucket;
   out["on"] = std::move(on);
   return out;
 }
 
-// A Secret holds 1 MiB. The rest is for what surrounds the entries.
-constexpr size_t kUserBytesMax = (size_t{1} << 20) - 256;
+// A Secret holds 1 MiB. The rest is for what surrounds the entries, and for the login of `app`.
+constexpr size_t kUserBytesMax = (size_t{1} << 20) - 512;
 
 json::value LineOf(const UserEntry& user) {
   Object line{{"name", user.name}, {"password_hash", user.password_hash}, {"grants", user.grants}};
@@ -112,21 +116,20 @@ std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topolo
     if (!each.is_object()) continue;
     const Object& grant = each.get_object();
     const std::string type(Trimmed(StringAt(grant, "type"))), bucket = StringAt(grant, "bucket");
+    if (type.empty() || type == kAll) continue;
     // The first CreateTable creates the type for tables.
-    if (ring != nullptr && !type.empty() && type != "tables" &&
-        std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
+    if (ring != nullptr && type != "tables" && std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
       doubts.insert(fmt::format("the cluster has no bucket type {}", type));
     for (const char* name : {"dynamodb.read", "dynamodb.write", "dynamodb.manage", "dynamodb.replicate"}) {
-      if (!type.empty() && type != "tables" &&
-          std::ranges::count(kube::ArrayAt(grant, "permissions"), json::value(name)) > 0)
+      if (type != "tables" && std::ranges::count(kube::ArrayAt(grant, "permissions"), json::value(name)) > 0)
         doubts.insert(fmt::format("{} needs a grant on the type tables", name));
     }
-    if (bucket.empty()) continue;
+    if (bucket.empty() || bucket == kAll) continue;
     const int database = IntegerIn<int>(bucket).value_or(-1);
     const int first = type == kConsistentRedisType ? kFirstConsistentDatabase : 0, last = first + kRedisDatabases - 1;
     const bool is_database = database >= first && database <= last && std::to_string(database) == bucket;
-    if (bucket == "*" || SameWord(bucket, "any")) {
-      doubts.insert(fmt::format("\"{}\" is the name of one bucket: leave bucket out for all", bucket));
+    if (SameWord(bucket, "any")) {
+      doubts.insert(fmt::format(R"("{}" is the name of one bucket: write "*" for all)", bucket));
     } else if (type == "tables" && bucket.find_first_of("*:") != std::string::npos) {
       doubts.insert(fmt::format("\"{}\" is not the name of a table", bucket));
     } else if (Trimmed(bucket) != bucket) {
@@ -137,7 +140,7 @@ std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topolo
     }
     for (const char* name : {"riak_kv.list_buckets", "riak_core.get_bucket_type", "riak_core.set_bucket_type"}) {
       if (std::ranges::count(kube::ArrayAt(grant, "permissions"), json::value(name)) > 0)
-        doubts.insert(fmt::format("{} needs a grant without bucket", name));
+        doubts.insert(fmt::format(R"({} needs a grant with bucket: "*")", name));
     }
   }
   return doubts;
@@ -153,8 +156,7 @@ UserTable::UserTable(std::string_view file, std::string_view notes, const std::v
     const Object& line = each.get_object();
     const std::string name = StringAt(line, "name");
     const json::value* note = noted.if_contains(name);
-    const auto uid = uids.find(name);
-    if (uid == uids.end() || note == nullptr || !note->is_object()) continue;
+    if (note == nullptr || !note->is_object()) continue;
     UserEntry user{name,
                    StringAt(line, "password_hash"),
                    kube::ArrayAt(line, "grants"),
@@ -163,8 +165,10 @@ UserTable::UserTable(std::string_view file, std::string_view notes, const std::v
                    kube::ArrayAt(line, "access_keys")};
     if (const json::value* limits = line.if_contains("limits"); limits != nullptr && limits->is_object())
       user.limits = limits->get_object();
-    // A new resource of the same name inherits neither password nor grants.
-    if (!user.uid.empty() && user.uid != uid->second) continue;
+    // A new resource inherits neither password nor grants from an earlier one of the same name.
+    const auto uid = uids.find(name);
+    const bool has_resource = uid != uids.end() && (user.uid.empty() || user.uid == uid->second);
+    if (!has_resource && user.uid != kBuiltInUid) continue;
     // A hash that was edited by hand is made again from the user's Secret.
     if (const std::string seal = StringAt(note->get_object(), "seal"); !seal.empty() && seal != SealOf(user)) continue;
     bytes_ += BytesOf(user);

@@ -32,6 +32,9 @@ inline constexpr char kPasswordLabel[] = "dynamo.internal/password";
 // Of a DynamoCluster: the bucket types whose number of replicas a DynamoBucketType may set freely.
 inline constexpr char kAllowReplicasAnnotation[] = "dynamo.internal/allow-replicas-of";
 
+// In place of the UID of a resource, for the user `app` while no DynamoUser has that name.
+inline constexpr char kBuiltInUid[] = "built-in";
+
 struct UserEntry {
   std::string name, password_hash;
   kube::json::array grants;  // As the nodes read them.
@@ -51,7 +54,8 @@ std::set<std::string> DoubtsAbout(const kube::json::array& grants, const admin::
 // The users of a cluster as its Secret holds them. Nodes can always read the file, and it always fits the Secret.
 class UserTable {
  public:
-  // `file`, `notes`: as they were written before; empty: there are none. Only the entries of `users` stay.
+  // `file`, `notes`: as they were written before; empty: there are none. Only the entries of `users` stay, and
+  // the built-in one.
   UserTable(std::string_view file, std::string_view notes, const std::vector<kube::Object>& users);
 
   // Null: there is none.

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/cluster/objects/objects.h"
 #include "operator/cluster/spec/spec.h"
 
 namespace dynamo::op {
@@ -57,10 +58,7 @@ kube::Object NewRestoreLog(const kube::Object& cluster, kube::Object data) {
       {"name", RestoreLogName(kube::NameOf(cluster))},
       {"namespace", kube::NamespaceOf(cluster)},
       {"labels", {{kManagedByLabel, kOperatorName}, {"app.kubernetes.io/instance", kube::NameOf(cluster)}}},
-      // Where Argo CD tracks by that label, it takes an object without an owner for one that was removed from Git.
-      {"annotations",
-       {{"argocd.argoproj.io/sync-options", "Prune=false,Delete=false"},
-        {"argocd.argoproj.io/compare-options", "IgnoreExtraneous"}}}};
+      {"annotations", KeepFromPruning()}};
   if (kube::StringAt(cluster, "spec.storage.retention.whenDeleted") == "Delete")
     metadata["ownerReferences"] = OwnedBy(cluster, DynamoClusters());
   return {{"apiVersion", "v1"}, {"kind", "ConfigMap"}, {"metadata", std::move(metadata)}, {"data", std::move(data)}};

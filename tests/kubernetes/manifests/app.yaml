@@ -10,8 +10,7 @@ spec:
     image: localhost/app:1
     imagePullPolicy: Never
     command: [sleep, infinity]
-    volumeMounts: [{name: programs, mountPath: /programs}, {name: certificates, mountPath: /certificates}]
+    volumeMounts: [{name: programs, mountPath: /programs}, {name: binding, mountPath: /binding}]
   volumes:
   - {name: programs, configMap: {name: app}}
-  # CA certificates, if the cluster demo uses TLS.
-  - {name: certificates, secret: {secretName: demo-client-tls, optional: true, items: [{key: ca.crt, path: ca.crt}]}}
+  - {name: binding, secret: {secretName: demo-binding, optional: true}}

@@ -25,6 +25,7 @@ spec:
         - {name: DYNAMO_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: DYNAMO_ADVERTISE_ADDRESS, value: $(POD_IP)}
         - {name: DYNAMO_LISTEN_ADDRESS, value: 0.0.0.0}
+        - {name: DYNAMO_INSECURE, value: "true"}
         - {name: DYNAMO_DATA_DIR, value: /var/lib/dynamo}
         - {name: DYNAMO_ZONE, value: {zone}}
         - {name: DYNAMO_SEEDS_KUBERNETES, value: plain-nodes}

@@ -46,8 +46,10 @@ class Node:
     def start(self) -> None:
         command = [*self.prefix, str(self.binaries / "dynamo-node"), "--data-dir", str(self.data_directory)]
         command += ["--name", self.name, "--listen-address", self.address, *self.options]
+        # Other addresses than loopback are those of the test's own namespaces. Earlier releases know no such option.
+        environment = None if self.address.startswith("127.") else {**os.environ, "DYNAMO_INSECURE": "true"}
         with open(self._directory / f"{self.address}.log", "ab") as log:
-            self._process = subprocess.Popen(command, stdout=log, stderr=log)
+            self._process = subprocess.Popen(command, stdout=log, stderr=log, env=environment)
 
     def kill(self, how: signal.Signals = signal.SIGKILL) -> None:
         if self._process is not None:

@@ -66,6 +66,7 @@ std::string ValueFor(const Setting& setting) {
       {"redis-cluster-host", "10.1.2.3"},
       {"backup-s3-endpoint", "https://10.1.2.3:77"},
       {"backup-s3-encryption", "AES256"},
+      {"allowed-hosts", "a.example,b.example"},
       {"dynamodb-allowed-origins", "https://a.example,https://b.example"},
       // Alone, a maximum below the default of what it bounds would be refused.
       {"request-timeout-max-ms", "60001"}};
@@ -88,10 +89,57 @@ TEST(Config, EverySettingWorksAsFlagVariableAndFileEntry) {
     for (FakeInvocation* invocation : {&flag, &variable, &file}) {
       if (setting.name != "data-dir") invocation->With({"--data-dir", "/data"});
       if (setting.name == "auth-users-file") invocation->With({"--auth-allow-plaintext", "true"});
+      if (setting.name == "listen-address" || setting.name == "closing") invocation->With({"--secrets", "/secrets"});
       if (type == "MODE") invocation->With({"--" + setting.name + "-folder", "/tls"});
       EXPECT_EQ(ShowValue(setting, invocation->Config()), value) << setting.name;
     }
   }
+}
+
+FakeInvocation BeyondLoopback() { return FakeInvocation().With({"--listen-address", "10.1.2.3"}); }
+
+TEST(Config, RefusesAnOpenPortBeyondLoopback) {
+  const std::string open = BeyondLoopback().ErrorText();
+  for (const char* words : {"tls-peer", "auth-users-file", "secrets create", "--closing true", "--insecure true"})
+    EXPECT_THAT(open, HasSubstr(words));
+  EXPECT_THAT(BeyondLoopback().With({"--secrets", "/s", "--tls-peer", "optional"}).ErrorText(),
+              HasSubstr("because peers need no certificate (tls-peer)."));
+  EXPECT_THAT(BeyondLoopback().With({"--secrets", "/s", "--closing", "true", "--tls-peer", "off"}).ErrorText(),
+              HasSubstr("peers need no certificate"));
+  EXPECT_THAT(BeyondLoopback().With({"--tls-peer", "required", "--tls-peer-folder", "/t"}).ErrorText(),
+              HasSubstr("because clients need no login (auth-users-file)."));
+  EXPECT_TRUE(BeyondLoopback().With({"--insecure", "true"}).Load());
+  EXPECT_TRUE(FakeInvocation().With({"--listen-address", "127.0.0.2"}).Load());
+  EXPECT_TRUE(FakeInvocation().With({"--listen-address", "::1"}).Load());
+}
+
+TEST(Config, SecretsCloseEveryPort) {
+  const NodeConfig config = BeyondLoopback().With({"--secrets", "/s"}).Config();
+  EXPECT_EQ(config.tls_peer.mode, TlsMode::kRequired);
+  EXPECT_EQ(config.tls_client.mode, TlsMode::kRequired);
+  EXPECT_EQ(config.tls_client.directory, "/s");
+  EXPECT_EQ(config.admin_token_file, "/s/admin-token");
+  EXPECT_EQ(config.auth_users_file, "/s/users.yaml");
+  EXPECT_THAT(FakeInvocation().With({"--secrets", ""}).ErrorText(), HasSubstr("is empty; expected a folder"));
+}
+
+TEST(Config, OtherSettingsGoBeforeSecrets) {
+  const NodeConfig config =
+      BeyondLoopback().File("tls-client: optional\n").With({"--secrets", "/s", "--auth-users-file", "/u"}).Config();
+  EXPECT_EQ(config.tls_client.mode, TlsMode::kOptional);
+  EXPECT_EQ(config.auth_users_file, "/u");
+}
+
+TEST(Config, ClosingMakesTlsOptionalAndNeedsUsers) {
+  const NodeConfig config = BeyondLoopback().With({"--secrets", "/s", "--closing", "true"}).Config();
+  EXPECT_EQ(config.tls_peer.mode, TlsMode::kOptional);
+  EXPECT_EQ(config.tls_client.mode, TlsMode::kOptional);
+  EXPECT_THAT(FakeInvocation().With({"--closing", "true"}).ErrorText(), HasSubstr("closing requires secrets"));
+}
+
+TEST(Config, AllowedHostsAreNames) {
+  for (const char* host : {"https://kv.example.org", "kv.example.org:8098", "*.example.org"})
+    EXPECT_THAT(FakeInvocation().With({"--allowed-hosts", host}).ErrorText(), HasSubstr("is no host name")) << host;
 }
 
 TEST(Config, SettingsHaveDistinctNamesAndAHelpText) {
@@ -284,7 +332,9 @@ TEST(Config, SeveralPortsCanBeZero) {
 
 TEST(Config, AWildcardListenerUsesTheAdvertisedAddress) {
   const NodeConfig config =
-      FakeInvocation().With({"--listen-address", "::", "--advertise-address", "node-0.dynamo"}).Config();
+      FakeInvocation()
+          .With({"--listen-address", "::", "--advertise-address", "node-0.dynamo", "--insecure", "true"})
+          .Config();
   EXPECT_EQ(config.advertise_address, "node-0.dynamo");
   EXPECT_EQ(config.name, "dynamo@node-0.dynamo");
 }

@@ -25,6 +25,8 @@ struct Scene {
     spec.name = "demo";
     spec.namespace_ = "shop";
     spec.racks = {{"a", "", 1}, {"b", "", 1}, {"c", "", 1}};
+    spec.insecure = true;
+    status.security.emplace();
     status.cluster_id = kOwnId;
     status.ring_epoch = 5;
     ring.cluster_id = kOwnId;

@@ -7,8 +7,9 @@
 
 namespace dynamo::op {
 
-// All other fields have their defaults.
-inline ClusterSpec SpecOf(const kube::Object& spec) {
+// It is insecure unless it says otherwise. All other fields have their defaults.
+inline ClusterSpec SpecOf(kube::Object spec) {
+  spec.emplace("insecure", true);
   const auto parsed = ParseSpec(
       {{"metadata", {{"name", "demo"}, {"namespace", "shop"}, {"uid", "u1"}, {"generation", 4}}}, {"spec", spec}});
   EXPECT_TRUE(parsed) << (parsed ? "" : parsed.error().message);

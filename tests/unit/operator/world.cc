@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "common/admin/json.h"
+#include "common/users/users.h"
 
 namespace dynamo::op {
 namespace {
@@ -53,6 +54,8 @@ void World::Apply(const Object& spec) {
             {"metadata", {{"name", "demo"}, {"namespace", "shop"}}},
             {"spec",
              {{"replicas", 3},
+              {"insecure", true},
+              {"clientGracePeriod", "0s"},
               {"racks", json::array{Object{{"name", "a"}}, Object{{"name", "b"}}, Object{{"name", "c"}}}}}}});
   }
   api.Do("PATCH", kClusterPath, {{"spec", spec}});
@@ -90,6 +93,8 @@ void World::StartOperator(ClusterReconciler::Planner planner, const std::string&
   reconciler_ = std::make_unique<ClusterReconciler>(
       client_.get(), events_.get(), log, &metrics, options,
       [this] { return fmt::format("00000000-0000-0000-0000-{:012}", ++ids_); }, std::move(planner));
+  user_reconciler_ = std::make_unique<UserReconciler>(client_.get(), log, options.nodes, DrawSecret,
+                                                      /*hash_iterations=*/1);
 }
 
 void World::Pass() {
@@ -97,7 +102,40 @@ void World::Pass() {
   PassUndisturbed();
 }
 
-void World::PassUndisturbed() { reconciler_->Reconcile("shop/demo"); }
+void World::PassWithoutUsers() {
+  Disturb();
+  reconciler_->Reconcile("shop/demo");
+}
+
+void World::PassUndisturbed() {
+  if (!kube::BoolAt(Cluster(), "spec.insecure")) user_reconciler_->Reconcile("shop/demo");
+  reconciler_->Reconcile("shop/demo");
+}
+
+void World::DeleteCluster() {
+  const std::string uid = kube::UidOf(Cluster());
+  api.Do("DELETE", kClusterPath);
+  for (const char* path : {kSetsPath, kClaimsPath, "/api/v1/namespaces/shop/secrets"}) {
+    for (const Object& object : api.List(path)) {
+      if (json::serialize(kube::ArrayAt(object, "metadata.ownerReferences")).find('"' + uid + '"') != std::string::npos)
+        api.Do("DELETE", Under(path, kube::NameOf(object)));
+    }
+  }
+  for (const Object& pod : api.List(kPodsPath)) api.Do("DELETE", Under(kPodsPath, kube::NameOf(pod)));
+  nodes_.clear();
+}
+
+std::string World::RingZoneAt(const std::string& pod) {
+  const admin::Member* member = MemberOf(NodeIdAt(pod));
+  return member == nullptr ? "" : member->zone;
+}
+
+admin::Client::Reply World::UnsecuredClientsAt(const std::string& pod) {
+  if (ImageAt(pod).ends_with(":0.3.0")) return {404, "{\"error\": \"no such resource\"}"};
+  admin::UnsecuredClients clients = unsecured_;
+  clients.watched_ms = static_cast<uint64_t>((clock.Now() - started_.at(pod)) / std::chrono::milliseconds(1));
+  return {200, json::serialize(admin::ToJson(clients))};
+}
 
 bool World::RunUntilTrue(const char* type, int turns) {
   for (int i = 0; i < turns; ++i) {
@@ -176,6 +214,7 @@ admin::Client::Reply World::AnswerNode(const std::string& pod, const std::string
                      admin::Identity{volume.node_id, volume.cluster_id, 1, state, volume.empty, unreached_[pod]}))};
   }
   if (path == "/metrics") return {200, StatisticsOf(pod)};
+  if (path == "/clients") return UnsecuredClientsAt(pod);
   if (path == "/disk") return {200, json::serialize(admin::ToJson(disk_))};
   if (path == "/hints") return {200, "{\"total\": 0}"};
   if (path.starts_with("/safety") && ring_) {
@@ -218,6 +257,8 @@ admin::Client::Reply World::Operate(const std::string& pod, const Object& reques
       member.id = NodeIdAt(name);
       member.name = name;
       member.state = "normal";
+      if (ring_->members.size() < asked)
+        member.zone = StringAt(kube::ArrayAt(request, "members")[ring_->members.size()].get_object(), "zone");
       ring_->members.push_back(member);
       for (auto& [uid, each] : volumes_) {
         if (each.node_id == member.id) each.cluster_id = ring_->cluster_id, each.empty = false;
@@ -228,7 +269,9 @@ admin::Client::Reply World::Operate(const std::string& pod, const Object& reques
     if (type == "replace" || type == "forget" || type == "repair") return OperateReplacement(request);
     if (type != "change") Change(type, StringAt(request, "nodeID"));
     for (const json::value& joining : kube::ArrayAt(request, "join")) {
-      Change("join", StringAt(joining.get_object(), "nodeID"));
+      const std::string id = StringAt(joining.get_object(), "nodeID");
+      Change("join", id);
+      if (admin::Member* member = MemberOf(id)) member->zone = StringAt(joining.get_object(), "zone");
     }
     for (const json::value& leaving : kube::ArrayAt(request, "leave"))
       Change("leave", std::string(leaving.get_string()));

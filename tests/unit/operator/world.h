@@ -11,6 +11,7 @@
 
 #include "common/admin/types.h"
 #include "operator/controller/cluster_reconciler.h"
+#include "operator/controller/user_reconciler.h"
 #include "tests/lib/kube/fake_api_server.h"
 #include "tests/lib/kube/manual_clock.h"
 
@@ -38,6 +39,9 @@ class WorldMemory {
   std::set<std::string> broken_;               // Pods that cannot start, because their image is "broken".
   std::map<std::string, bool> repairs_;        // By ID; true: completed.
   std::string cut_off_, rolled_back_;
+  std::map<std::string, TimePoint> started_;                 // By pod.
+  admin::UnsecuredClients unsecured_;                        // What each node reports, but for its own age.
+  std::vector<std::pair<std::string, std::string>> places_;  // Machine and zone for the next volumes.
   std::map<std::string, std::vector<std::string>> unreached_;
   std::optional<admin::Topology> ring_;
   std::vector<std::string> violations_, log_;
@@ -61,7 +65,7 @@ class World : private WorldMemory {
   World(const World& other);
   ~World();
 
-  // Writes the resource: `spec` merged over a minimal spec.
+  // Writes the resource: `spec` merged over that of an insecure cluster in three racks.
   void Apply(const kube::Object& spec);
   void ScaleTo(int replicas) { Apply({{"replicas", replicas}}); }
   kube::Object Cluster();
@@ -75,6 +79,7 @@ class World : private WorldMemory {
   // The same for another condition.
   bool RunUntilTrue(const char* type, int turns = 60);
   void Pass();
+  void PassWithoutUsers();                               // Their reconciler is late.
   void Disturb() { reconciler_->Disturb("shop/demo"); }  // As informers do when an object changes.
   // The same if no object has changed since, as far as the API server has said.
   void PassUndisturbed();
@@ -136,6 +141,13 @@ class World : private WorldMemory {
   void set_ready_without(uint32_t owners);
   void set_disk(const admin::Disk& disk);  // The same for every node.
 
+  void set_unsecured_clients(admin::UnsecuredClients clients) { unsecured_ = std::move(clients); }
+  // The next volumes are made on these machines, each with its zone, in turn. Later ones get a machine each.
+  void set_places(std::vector<std::pair<std::string, std::string>> places) { places_ = std::move(places); }
+  std::string RingZoneAt(const std::string& pod);
+  // Deletes the resource, and all that Kubernetes would delete with it.
+  void DeleteCluster();
+
   testing::FakeApiServer api;
   testing::ManualClock clock;
   Metrics metrics;
@@ -150,6 +162,7 @@ class World : private WorldMemory {
   // GET and PUT requests to the admin API.
   admin::Client::Reply AnswerNode(const std::string& pod, const std::string& method, const std::string& path,
                                   const std::string& body);
+  admin::Client::Reply UnsecuredClientsAt(const std::string& pod);
   admin::Client::Reply Operate(const std::string& pod, const kube::Object& request);
   void Change(const std::string& type, const std::string& node_id);
   Volume* VolumeOf(const std::string& node_id);
@@ -187,6 +200,7 @@ class World : private WorldMemory {
   std::unique_ptr<kube::RestClient> client_;
   std::unique_ptr<kube::EventRecorder> events_;
   std::unique_ptr<ClusterReconciler> reconciler_;
+  std::unique_ptr<UserReconciler> user_reconciler_;
 };
 
 // The topology as a node reports it.

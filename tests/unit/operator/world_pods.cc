@@ -117,7 +117,8 @@ void World::MakePlace(const Object& set, const std::string& name) {
   metadata["labels"].get_object()["test/tls"] = PeerModeOf(made_of);
   // Only what the operator reads: whole pods slow every test down.
   json::array variables, ports, volumes;
-  for (const char* variable : {kAdminTokenVariable, kUsersFileVariable, "DYNAMO_TLS_CLIENT"}) {
+  for (const char* variable :
+       {kAdminTokenVariable, kUsersFileVariable, kClosingVariable, "DYNAMO_TLS_CLIENT", "DYNAMO_TLS_PEER"}) {
     const std::string value = VariableOf(made_of, variable);
     if (!value.empty()) variables.push_back(Object{{"name", variable}, {"value", value}});
   }
@@ -133,6 +134,7 @@ void World::MakePlace(const Object& set, const std::string& name) {
   if (!IsOff(name)) spec["nodeName"] = KubeNodeAt(name);
   api.Do("POST", kActedPods, {{"metadata", metadata}, {"spec", spec}});
   ++pods_made_;
+  started_[name] = clock.Now();
   const std::string uid = kube::UidOf(api.Get(path));
   pods_[name] = uid;
   ImageOf(made_of).find("broken") != std::string::npos ? void(broken_.insert(name)) : void(broken_.erase(name));
@@ -147,7 +149,9 @@ void World::MakeClaim(const Object& set, const std::string& pod) {
           {"spec", {{"resources", *kube::Find(claim, "spec.resources")}, {"storageClassName", "standard"}}},
           {"status",
            {{"phase", "Bound"}, {"capacity", {{"storage", StringAt(claim, "spec.resources.requests.storage")}}}}}});
-  const std::string uid = kube::UidOf(api.Get(path)), kube_node = "machine-of-" + uid, volume = "volume-" + uid;
+  const std::string uid = kube::UidOf(api.Get(path)), volume = "volume-" + uid;
+  const auto [kube_node, zone] = places_.empty() ? std::pair("machine-of-" + uid, std::string()) : places_.front();
+  if (!places_.empty()) places_.erase(places_.begin());
   api.Do("PATCH", path, {{"spec", {{"volumeName", volume}}}});
   const Object term{
       {"matchExpressions",
@@ -155,7 +159,8 @@ void World::MakeClaim(const Object& set, const std::string& pod) {
   api.Do("POST", "/api/v1/persistentvolumes",
          {{"metadata", {{"name", volume}}},
           {"spec", {{"nodeAffinity", {{"required", {{"nodeSelectorTerms", json::array{term}}}}}}}}});
-  AddKubeNode(kube_node, kube_node);
+  if (api.Get("/api/v1/nodes/" + kube_node).empty()) AddKubeNode(kube_node, kube_node);
+  if (!zone.empty()) api.Do("PATCH", "/api/v1/nodes/" + kube_node, {{"metadata", {{"labels", {{kZoneLabel, zone}}}}}});
   volumes_[uid] = {"node-of-" + uid, "", kube_node, true};
   claims_[pod] = uid;
 }
@@ -200,7 +205,7 @@ void World::BecomeOfOlderOperator() {
       api.Do("PATCH", path + "/" + kube::NameOf(object), older);
     }
   }
-  Object status{{"progress", nullptr}, {"restore", nullptr}};
+  Object status{{"progress", nullptr}, {"restore", nullptr}, {"security", nullptr}};
   if (!OperationStep().empty()) status["operation"] = Object{{"also", nullptr}};
   api.Do("PATCH", "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamoclusters/demo/status", {{"status", status}});
 }

@@ -6,12 +6,11 @@
 #include <filesystem>
 
 #include "common/base/site_name.h"
-#include "common/base/small_file.h"
 #include "common/base/text.h"
 #include "common/tls/authority.h"
 #include "common/tls/tls_context.h"
+#include "tools/dynamoctl/access/key_files.h"
 #include "tools/dynamoctl/commands.h"
-#include "tools/dynamoctl/output_file.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -20,37 +19,6 @@ namespace fs = std::filesystem;
 
 // The authority tells one group from another.
 constexpr char kSiteGroup[] = "sites";
-
-Status WritePem(const fs::path& path, const std::string& text, bool is_secret) {
-  OutputFile file(path);
-  if (Status opened = file.Open(); !opened) return opened;
-  std::error_code error;
-  if (is_secret) fs::permissions(file.incomplete_path(), fs::perms::owner_read | fs::perms::owner_write, error);
-  if (error) return Fail(Errc::kStorage, fmt::format("cannot protect {}: {}", path.string(), error.message()));
-  file.stream() << text;
-  return file.Commit();
-}
-
-Result<std::string> ReadPem(const std::string& path) {
-  return ReadSmallFile(path).and_then([&path](const std::string& bytes) { return DecodeText(bytes, path); });
-}
-
-// Of NAME.crt and NAME.key. `make` gets a new key if neither file exists.
-Result<KeyPair> ReadOrMake(const fs::path& name, const std::function<Result<KeyPair>(const std::string&)>& make) {
-  const std::string certificate = name.string() + ".crt", key = name.string() + ".key";
-  std::error_code error;
-  if (fs::exists(certificate, error) || fs::exists(key, error)) {
-    return ReadPem(certificate).and_then([&key](const std::string& text) {
-      return ReadPem(key).map([&text](std::string secret) { return KeyPair{text, std::move(secret)}; });
-    });
-  }
-  Result<KeyPair> made = GenerateP256Key().and_then(make);
-  if (!made) return made;
-  fs::create_directories(name.parent_path(), error);
-  return WritePem(key, made->key, /*is_secret=*/true)
-      .and_then([&] { return WritePem(certificate, made->certificate, /*is_secret=*/false); })
-      .map([&made] { return *made; });
-}
 
 // As a node reads them.
 Result<KeyPair> CheckedForSite(const std::string& site, const KeyPair& authority, const KeyPair& own) {
@@ -70,7 +38,7 @@ Status MakeSiteFolder(const fs::path& folder, const std::string& site, const Key
                  {"site " + site, {fmt::format("dynamo://{}/site/{}", kSiteGroup, site)}, {}, kAuthorityLife}, now, key)
         .and_then(checked);
   };
-  const Result<KeyPair> own = ReadOrMake(folder / "tls", issue).and_then(checked);
+  const Result<KeyPair> own = ReadOrMakeKeyPair(folder / "tls", issue).and_then(checked);
   if (!own)
     return Fail(
         own.error().code,
@@ -78,16 +46,16 @@ Status MakeSiteFolder(const fs::path& folder, const std::string& site, const Key
                     folder.string(), own.error().message));
   std::error_code error;
   if (!fs::exists(folder / "ca.crt", error)) {
-    if (Status written = WritePem(folder / "ca.crt", authority.certificate, /*is_secret=*/false); !written)
+    if (Status written = WriteTextFile(folder / "ca.crt", authority.certificate, Readers::kAll); !written)
       return written;
   }
   if (!with_secret) return {};
   return ReadPem(folder / "ca.crt").and_then([&](const std::string& trusted) {
-    return WritePem(folder / "secret.yaml",
-                    fmt::format("apiVersion: v1\nkind: Secret\nmetadata:\n  name: sites\ntype: "
-                                "kubernetes.io/tls\ndata:\n  ca.crt: {}\n  tls.crt: {}\n  tls.key: {}\n",
-                                Base64Encode(trusted), Base64Encode(own->certificate), Base64Encode(own->key)),
-                    /*is_secret=*/true);
+    return WriteTextFile(folder / "secret.yaml",
+                         fmt::format("apiVersion: v1\nkind: Secret\nmetadata:\n  name: sites\ntype: "
+                                     "kubernetes.io/tls\ndata:\n  ca.crt: {}\n  tls.crt: {}\n  tls.key: {}\n",
+                                     Base64Encode(trusted), Base64Encode(own->certificate), Base64Encode(own->key)),
+                         Readers::kOwner);
   });
 }
 
@@ -101,7 +69,7 @@ Status MakeSiteCertificates(const Settings& settings, const SiteCertificates& wa
   const auto now = static_cast<WallMicros>(std::time(nullptr)) * 1'000'000;
   const fs::path folder(wanted.folder);
   bool is_new = false;
-  const Result<KeyPair> authority = ReadOrMake(folder / "ca", [&](const std::string& key) {
+  const Result<KeyPair> authority = ReadOrMakeKeyPair(folder / "ca", [&](const std::string& key) {
     is_new = true;
     return MakeAuthority(fmt::format("Dynamo sites {}", now), now, key);
   });

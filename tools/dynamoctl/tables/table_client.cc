@@ -126,7 +126,9 @@ Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std
   Result<Url> server = admin::ParseAddress(settings.http.url);
   if (!server) return Fail(std::move(server.error()));
   server->port = port;
-  Result<TableAddress> address = AddressOfTable(*std::move(server), settings.http.with, std::move(table));
+  admin::Credentials with = settings.access_key;
+  with.ca_file = settings.http.with.ca_file;
+  Result<TableAddress> address = AddressOfTable(*std::move(server), std::move(with), std::move(table));
   if (!address) return address;
   address->keys.session_token.clear();
   address->key_options = "--user and --password-file";

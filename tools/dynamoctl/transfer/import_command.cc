@@ -297,7 +297,7 @@ Status Conclude(const Settings& settings, const ImportCounts& counts, const Stat
 
 admin::Credentials TlsOfSource(const Settings& settings, const ImportArguments& arguments) {
   admin::Credentials with;
-  with.ca_file = settings.http.with.ca_file;
+  with.ca_file = settings.given_ca_file;
   with.certificate_file = arguments.source_certificate_file;
   with.key_file = arguments.source_key_file;
   return with;

@@ -4,7 +4,7 @@ const kToken = 'dynamo-token';
 const kUser = 'dynamo-user';
 
 export class Refusal extends Error {
-  /** `who`: whose credentials are missing or wrong: 'administrator', 'user' or null. */
+  /** `who`: whose credentials are missing or wrong: 'administrator', 'user with all grants', 'user' or null. */
   constructor(status, message, who) {
     super(message);
     this.status = status;
@@ -20,6 +20,15 @@ export const setToken = (token) => sessionStorage.setItem(kToken, asBytes(token)
 export const hasToken = () => sessionStorage.getItem(kToken) !== null;
 export const setUser = (name, password) => sessionStorage.setItem(kUser, btoa(asBytes(`${name}:${password}`)));
 export const forgetUser = () => sessionStorage.removeItem(kUser);
+
+/** Takes the credentials that `kubectl dynamo console` puts into the address, as #sign-in=TOKEN,USER. Both are in base64. */
+export function signInByAddress() {
+  const given = /^#sign-in=([A-Za-z\d+/=]*),([A-Za-z\d+/=]*)$/.exec(location.hash);
+  if (!given) return;
+  history.replaceState(null, '', '#overview');
+  if (given[1]) sessionStorage.setItem(kToken, atob(given[1]).trim());
+  if (given[2]) sessionStorage.setItem(kUser, given[2]);
+}
 
 /** The name that the user gave; null: none. */
 export function userName() {
@@ -59,7 +68,7 @@ export async function request(path, { accept = [], headers = {}, ...options } = 
   // See csrf_check.h. Authorization is left to proxies.
   const own = { 'Dynamo-Console': '1' };
   if (token) own['Admin-Authorization'] = `Bearer ${token}`;
-  if (user && path.startsWith('client/')) own['Client-Authorization'] = `Basic ${user}`;
+  if (user && (!token || path.startsWith('client/'))) own['Client-Authorization'] = `Basic ${user}`;
   // The page's address may have a password for a proxy, which fetch refuses.
   const response = await fetch(new URL(path, location.origin + location.pathname), {
     cache: 'no-cache',

@@ -29,7 +29,8 @@ export const known = {
   heardAt: 0, // When this node answered last.
 };
 
-export const needsToken = () => known.problem?.who === 'administrator';
+const closesPort = (problem) => problem?.who === 'administrator' || problem?.who === 'user with all grants';
+export const needsAdministrator = () => closesPort(known.problem);
 
 let changed = () => {};
 /** Calls `listener` after each change. */
@@ -197,7 +198,7 @@ async function orProblem(before, ask) {
   try {
     return await ask();
   } catch (problem) {
-    if (problem.who === 'administrator') throw problem;
+    if (closesPort(problem)) throw problem;
     return { ...(problem.status !== 404 && before), problem };
   }
 }
@@ -281,7 +282,7 @@ async function run(task) {
       known.heardAt = Date.now();
     }
   } catch (problem) {
-    if (task.read === readCluster || problem.who === 'administrator') known.problem = problem;
+    if (task.read === readCluster || closesPort(problem)) known.problem = problem;
   }
   task.running = false;
   task.dueAt = task.isOutdated ? 0 : Date.now() + task.everyMs;
@@ -292,7 +293,7 @@ async function run(task) {
 let timer = 0;
 function schedule() {
   clearTimeout(timer);
-  if (document.hidden || needsToken()) return;
+  if (document.hidden || needsAdministrator()) return;
   const now = Date.now();
   const wanted = kReads.filter((task) => !task.running && (!task.views || task.views.includes(view)));
   for (const task of wanted) if ((task.dueAt ?? 0) <= now) run(task);

@@ -1,7 +1,7 @@
 // The frame of the page: which view is shown, and what comes before any of them.
 import { h, link, morphChildren } from './dom.js';
-import { known, needsToken, onChange, refresh, show } from './data.js';
-import { hasToken, setToken, signOut, userName } from './api.js';
+import { known, needsAdministrator, onChange, refresh, show } from './data.js';
+import { hasToken, setToken, signInByAddress, signOut, userName } from './api.js';
 import { mark, overviewView } from './overview.js';
 import { memberView } from './member.js';
 import { ringView } from './ring.js';
@@ -13,6 +13,7 @@ import { jobsView } from './jobs.js';
 import { forgetScroll, manualView } from './manual.js';
 import { attention, isMember, verdict } from './attention.js';
 import { seconds } from './text.js';
+import { signIn } from './user.js';
 
 const kViews = {
   overview: ['Overview', overviewView],
@@ -55,6 +56,12 @@ function askForToken() {
     h('button', { class: 'main' }, 'Show the cluster'),
   );
 }
+
+const askForUser = () =>
+  signIn(() => {
+    refresh();
+    changed();
+  }, 'This node has no admin token. Sign in as a user with all grants.');
 
 const noCluster = () =>
   h(
@@ -145,7 +152,7 @@ function header(view) {
 }
 
 function contents(view, parts) {
-  if (needsToken()) return [askForToken()];
+  if (needsAdministrator()) return [known.problem.who === 'administrator' ? askForToken() : askForUser()];
   // The view keeps its place, and so what was typed into it.
   const notice = known.problem ? silence() : document.createTextNode('');
   if (view === 'manual') return [notice, manualView(parts, changed)];
@@ -163,7 +170,7 @@ function contents(view, parts) {
 
 let spoken = '';
 function speak() {
-  if (!known.self || known.hasNoCluster || known.isRemoved || needsToken()) return;
+  if (!known.self || known.hasNoCluster || known.isRemoved || needsAdministrator()) return;
   const { title } = verdict(known, attention(known));
   if (title !== spoken && spoken !== '') document.getElementById('spoken').textContent = title;
   spoken = title;
@@ -171,7 +178,7 @@ function speak() {
 
 function draw() {
   const [view, parts] = place();
-  const secret = needsToken();
+  const secret = needsAdministrator();
   morphChildren(
     document.getElementById('header'),
     secret ? [h('span', { class: 'brand' }, 'Dynamo')] : header(view).filter(Boolean),
@@ -187,8 +194,10 @@ function changed() {
   frame = requestAnimationFrame(draw);
 }
 
+signInByAddress();
 onChange(changed);
 addEventListener('hashchange', () => {
+  signInByAddress();
   if (place()[0] !== 'keys') forgetKeys();
   if (place()[0] !== 'tables' || !place()[1][0]) forgetItems();
   show(...place());

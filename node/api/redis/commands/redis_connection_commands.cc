@@ -17,11 +17,16 @@ using redis::Reply;
 
 constexpr size_t kClientNameBytesMax = 1024;
 
-// As in Redis, the user "default" takes any password while there are no users.
+// As in Redis, the user "default" takes any password while it has none.
+bool DefaultUserIsOpen(const RedisClient& client) {
+  return client.env->auth == nullptr || (client.is_anonymous() && client.env->auth->TakesAsAnonymous("default"));
+}
+
 Async<Reply> LogIn(RedisClient* client, std::string name, std::string password) {
   ClientAuth* auth = client->env->auth;
   const Reply wrong = Reply::Error("WRONGPASS invalid username-password pair or user is disabled.");
-  if (auth == nullptr) co_return name == "default" ? Reply::Ok() : wrong;
+  if (name == "default" && DefaultUserIsOpen(*client)) co_return Reply::Ok();
+  if (auth == nullptr) co_return wrong;
   if (!client->peer.secured && !auth->allows_plaintext()) {
     co_return Reply::Error("ERR passwords are accepted over TLS only");
   }
@@ -64,7 +69,7 @@ std::variant<int, Reply> DatabaseNamed(std::string_view number) {
 
 Async<Reply> Auth(RedisClient* client, redis::Command command) {
   if (command.size() > 3) co_return redis::SyntaxError();
-  if (command.size() == 2 && client->env->auth == nullptr) {
+  if (command.size() == 2 && DefaultUserIsOpen(*client)) {
     co_return Reply::Error(
         "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
         "configuration is correct?");

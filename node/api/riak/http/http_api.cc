@@ -113,10 +113,17 @@ Async<std::optional<HttpResponse>> HttpApi::Authorize(std::shared_ptr<Connection
     co_return TextResponse(HttpStatus::forbidden,
                            "Forbidden: the request comes from a page of another site (see Origin and Referer)");
   }
-  if (env_.auth == nullptr) co_return std::nullopt;
-  std::optional<HttpResponse> refusal = co_await RefuseHttp(&env_, connection.get(), &head, port);
-  user_ = refusal ? nullptr : UserOfLogin(*env_.auth, *connection->http_login());
-  co_return refusal;
+  user_ = nullptr;
+  if (port == HttpPort::kAdmin && env_.auth == nullptr) co_return std::nullopt;
+  if (port == HttpPort::kClient && IsAnonymous(env_, connection->stream(), head)) {
+    if (auto refusal = host_check_.Refuse(connection->stream(), head, env_.allowed_hosts)) co_return refusal;
+    connection->OnServed(env_.auth == nullptr ? Login::kNotAsked : Login::kAnonymous);
+    co_return std::nullopt;
+  }
+  if (auto refusal = co_await RefuseHttp(&env_, connection.get(), &head, port)) co_return refusal;
+  user_ = UserOfLogin(*env_.auth, *connection->http_login());
+  connection->OnServed(Login::kUser);
+  co_return std::nullopt;
 }
 
 Async<HttpAnswer> HttpApi::AnswerOn(std::shared_ptr<Connection> connection, HttpRequest request) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "node/api/api_env.h"
+#include "node/api/http/csrf_check.h"
 #include "node/api/http/http_server.h"
 #include "node/api/net/connection.h"
 #include "node/api/riak/http/http_auth.h"
@@ -47,6 +48,7 @@ class HttpApi {
   usage::MeteredEnv metered_;
   const ApiEnv& env_ = metered_.env();
   std::shared_ptr<const User> user_;  // Of the request that Authorize has let pass.
+  HostCheck host_check_;
 };
 
 // The response to an error. The first line of the text is that of Riak's HTTP API.

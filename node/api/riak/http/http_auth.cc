@@ -24,6 +24,7 @@ namespace beast_http = boost::beast::http;
 using beast_http::verb;
 
 constexpr std::string_view kBasic = "Basic ";
+constexpr auto kApi = ClientAuth::Api::kHttp;
 
 HttpResponse Unauthorized() {
   HttpResponse response = TextResponse(HttpStatus::unauthorized, "Unauthorized: user name and password required");
@@ -32,14 +33,14 @@ HttpResponse Unauthorized() {
 }
 
 HttpResponse UpgradeToTls(HttpPort port) {
-  HttpResponse response =
-      TextResponse(HttpStatus::upgrade_required,
-                   port == HttpPort::kClient
-                       ? "Security is enabled and this server does not accept credentials over HTTP. Try HTTPS instead."
-                       : "Objects need a user, and the admin port takes a password without TLS only from the node's "
-                         "own host or pod. "
-                         "Use kubectl port-forward, an SSH tunnel or a proxy beside the node. Outside Kubernetes, you "
-                         "can also set tls-admin.");
+  HttpResponse response = TextResponse(
+      HttpStatus::upgrade_required,
+      port == HttpPort::kClient
+          ? "Security is enabled and this server does not accept credentials over HTTP. Try HTTPS instead."
+          : "This request needs a user, and the admin port takes a password without TLS only from the node's "
+            "own host or pod. "
+            "Use kubectl port-forward, an SSH tunnel or a proxy beside the node. Outside Kubernetes, you "
+            "can also set tls-admin.");
   response.set(beast_http::field::upgrade, "TLS/1.2, HTTP/1.1");
   return response;
 }
@@ -97,29 +98,43 @@ std::optional<Permission> PermissionOf(HttpRoute::Kind kind, verb method) {
   return std::nullopt;
 }
 
-Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head,
-                                              HttpPort port) {
-  constexpr auto kApi = ClientAuth::Api::kHttp;
+bool IsAnonymous(const ApiEnv& env, const ClientStream& stream, const HttpRequest& head) {
+  if (env.auth == nullptr) return true;
+  if (!env.auth->is_closing()) return false;
+  if (!stream.secured() && !env.auth->allows_plaintext()) return true;
+  const auto given = ParseBasic(head[beast_http::field::authorization]);
+  return !given || env.auth->TakesAsAnonymous(given->first);
+}
+
+Async<std::optional<HttpResponse>> RefuseLogin(const ApiEnv* env, Connection* connection,
+                                               std::string_view authorization, HttpPort port) {
   const ClientStream& stream = connection->stream();
   if (!stream.secured() && !env->auth->allows_plaintext() && !(port == HttpPort::kAdmin && stream.IsLoopback())) {
     if (env->tls != nullptr) env->tls->Refused({TlsReason::kPlaintext, "expected HTTPS"}, stream.Client());
     co_return UpgradeToTls(port);
   }
-  const std::string_view authorization = (*head)[beast_http::field::authorization];
   std::shared_ptr<const HttpLogin>& login = connection->http_login();
   // A proxy may send the requests of several clients on one connection.
-  if (!login || !SameSecret(login->authorization, authorization) || !env->auth->IsValid(login->user)) {
-    auto given = ParseBasic(authorization);
-    if (!given) {
-      env->auth->CountFailure(kApi);
-      co_return Unauthorized();
-    }
-    const auto user = co_await env->auth->Authenticate(
-        env->scope, {kApi, stream.Client(), std::move(given->first), std::move(given->second)});
-    if (!user) co_return ErrorResponse(user.error());
-    if (!*user) co_return Unauthorized();
-    login = std::make_shared<HttpLogin>(HttpLogin{std::string(authorization), **user});
+  if (login && SameSecret(login->authorization, authorization) && env->auth->IsValid(login->user))
+    co_return std::nullopt;
+  auto given = ParseBasic(authorization);
+  if (!given) {
+    env->auth->CountFailure(kApi);
+    co_return Unauthorized();
   }
+  const auto user = co_await env->auth->Authenticate(
+      env->scope, {kApi, stream.Client(), std::move(given->first), std::move(given->second)});
+  if (!user) co_return ErrorResponse(user.error());
+  if (!*user) co_return Unauthorized();
+  login = std::make_shared<HttpLogin>(HttpLogin{std::string(authorization), **user});
+  co_return std::nullopt;
+}
+
+Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head,
+                                              HttpPort port) {
+  if (auto refusal = co_await RefuseLogin(env, connection, (*head)[beast_http::field::authorization], port))
+    co_return refusal;
+  const std::shared_ptr<const HttpLogin>& login = connection->http_login();
   const HttpRoute route = ParseTarget(head->target());
   const auto permission = PermissionOf(route.kind, head->method());
   if (!permission) {

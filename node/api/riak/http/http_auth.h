@@ -19,6 +19,13 @@ namespace dynamo {
 // `kubectl port-forward`. So it takes passwords in plaintext over loopback.
 enum class HttpPort { kClient, kAdmin };
 
+// Whether the request is served without a login, since the node has no users or is closing.
+bool IsAnonymous(const ApiEnv& env, const ClientStream& stream, const HttpRequest& head);
+
+// nullopt: `authorization` is the login of a user, which the connection then has. Otherwise as RefuseHttp.
+Async<std::optional<HttpResponse>> RefuseLogin(const ApiEnv* env, Connection* connection,
+                                               std::string_view authorization, HttpPort port);
+
 // nullopt: the request is allowed. Otherwise a response 401, 403, 426, or 503 if too many passwords are being
 // checked. `env->auth` must be set, and all arguments outlive the call.
 Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* connection, const HttpRequest* head,

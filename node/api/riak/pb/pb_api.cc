@@ -105,16 +105,23 @@ class PbSecurity {
     if (code == PbCode::kAuthReq) {
       if (env_.auth != nullptr) co_return co_await Authenticate(std::move(*body));
       if (secured) co_return co_await Respond(EncodePbFrame(PbCode::kAuthResp, ""));
-    } else if (env_.auth != nullptr && code != PbCode::kStartTls && !session_->HasUser()) {
+    } else if (code != PbCode::kStartTls && !session_->IsAdmitted()) {
       co_return co_await Respond(EncodePbError(kAuthenticateFirst));
     }
+    connection_->OnServed(ShownLogin());
     co_return Next::kServe;
   }
 
  private:
+  Login ShownLogin() const {
+    if (env_.auth == nullptr) return Login::kNotAsked;
+    return session_->IsAnonymous() ? Login::kAnonymous : Login::kUser;
+  }
+
   bool PlaintextMay(PbCode code) const {
     if (env_.tls != nullptr && env_.tls->required()) return false;
-    if (env_.auth != nullptr) return env_.auth->allows_plaintext();
+    if (env_.auth != nullptr && env_.auth->allows_plaintext()) return true;
+    if (!ServesAnonymous(env_.auth)) return false;
     // Passwords are not accepted in plaintext.
     return code != PbCode::kAuthReq;
   }
@@ -131,6 +138,8 @@ class PbSecurity {
     if (auto parsed = ParsePb(body, &request); !parsed) {
       co_return co_await Respond(EncodePbError(RiakErrorText(parsed.error())));
     }
+    if (session_->IsAnonymous() && env_.auth->TakesAsAnonymous(request.user()))
+      co_return co_await Respond(EncodePbFrame(PbCode::kAuthResp, ""));
     connection_->ClearDeadline();
     const auto user = co_await env_.auth->Authenticate(
         env_.scope, {ClientAuth::Api::kPb, connection_->stream().Client(), request.user(), request.password()});
@@ -170,7 +179,7 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
   PbSecurity security(connection, env, &session);
   for (;;) {
     connection->FreeMemory();
-    const bool unauthenticated = env.auth != nullptr && !session.HasUser();
+    const bool unauthenticated = !session.IsAdmitted();
     if (reader.empty()) connection->SetIdle(unauthenticated ? env.limits.idle_timeout : kNever);
     BodyReservation room(env.limits.request_memory);
     if (!reader.Has(1) && !co_await reader.Need(1, &room)) co_return;
@@ -186,7 +195,7 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
         why += BudgetAdvice(ByteReader(length_bytes).U32(), env.limits.object_bytes_of_setting + kMessageOverhead);
       co_return co_await RespondAndClose(std::move(connection), why, env.limits);
     }
-    if (*length > kUnauthenticatedBytesMax && env.auth != nullptr && !session.MayUseSharedMemory()) {
+    if (*length > kUnauthenticatedBytesMax && !session.MayUseSharedMemory()) {
       co_return co_await RespondAndClose(std::move(connection), "a user without grants may send messages of 64 KiB",
                                          env.limits);
     }

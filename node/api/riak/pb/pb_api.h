@@ -35,9 +35,11 @@ class PbSession {
 
   // Sets the user of all further requests, if authentication is on.
   void SetUser(UserIdentity user) { user_ = std::move(user); }
-  // Whether the client is authenticated as a user that still exists.
-  bool HasUser() const;
-  // Whether that user has any grant.
+  // Whether the client may do everything without a login, since the node has no users or is closing.
+  bool IsAnonymous() const { return !user_ && ServesAnonymous(env_.auth); }
+  // Whether the client is anonymous, or authenticated as a user that still exists.
+  bool IsAdmitted() const;
+  // Whether it is anonymous, or that user has any grant.
   bool MayUseSharedMemory() const;
 
  private:

@@ -50,12 +50,12 @@ std::optional<std::string_view> NameOfUnsupported(uint8_t code) {
 
 }  // namespace
 
-bool PbSession::HasUser() const { return user_ && env_.auth->IsValid(*user_); }
+bool PbSession::IsAdmitted() const { return IsAnonymous() || (user_ && env_.auth->IsValid(*user_)); }
 
-bool PbSession::MayUseSharedMemory() const { return user_ && env_.auth->MayUseSharedMemory(*user_); }
+bool PbSession::MayUseSharedMemory() const { return IsAnonymous() || (user_ && env_.auth->MayUseSharedMemory(*user_)); }
 
 std::optional<Bytes> PbSession::Refuse(Permission permission, GrantTarget target) const {
-  if (env_.auth == nullptr) return std::nullopt;
+  if (IsAnonymous()) return std::nullopt;
   // PbSecurity has rejected requests without a user.
   const auto denial = env_.auth->Deny(ClientAuth::Api::kPb, user_.value_or(UserIdentity{}), permission, target);
   return denial ? std::optional(EncodePbError(*denial)) : std::nullopt;

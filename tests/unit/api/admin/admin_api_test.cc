@@ -194,7 +194,7 @@ TEST_F(AdminApiTest, ShowsTheLastSeenLogWithoutTheCatalog) {
   recovery_.is_down = true;
   EXPECT_EQ(Ask(verb::get, "/backup-log").result_int(), 503u);
   EXPECT_EQ(Ask(verb::get, "/backup-log?lastSeen=true").body(), shown);
-  EXPECT_FALSE(NeedsNoCredentials("/backup-log"));
+  EXPECT_FALSE(NeedsNoCredentials(HttpRequest(verb::get, "/backup-log", 11)));
 }
 
 TEST_F(AdminApiTest, MissesALogOnlyIfThereAreTables) {
@@ -223,8 +223,8 @@ TEST_F(AdminApiTest, FindingsHaveTheChecklistOnlyOnRequest) {
   ClusterExists();
   const std::string health = Ask(verb::get, "/findings").body();
   EXPECT_NE(health.find("b (z2) is not responding"), std::string::npos) << health;
-  EXPECT_EQ(health.find("admin-port-open"), std::string::npos);
-  EXPECT_NE(Ask(verb::get, "/findings?checklist=true").body().find("needs no credentials at a"), std::string::npos);
+  EXPECT_EQ(health.find("insecure"), std::string::npos);
+  EXPECT_NE(Ask(verb::get, "/findings?checklist=true").body().find("The cluster is insecure"), std::string::npos);
 }
 
 TEST_F(AdminApiTest, AStoppingNodeIsHealthyButNotReady) {
@@ -616,7 +616,7 @@ class AdminPortTest : public SocketTest {
 TEST_F(AdminPortTest, SpacesOutTheCostlyPagesThatNeedNoCredentials) {
   const uint16_t port = Serve([this](std::shared_ptr<Connection> connection) {
     return ServeHttp(connection, {}, [this, connection](HttpRequest request) {
-      return admin_api_.AnswerOn(connection, /*auth=*/nullptr, /*clients=*/nullptr, std::move(request));
+      return admin_api_.AnswerOn(connection, /*clients=*/nullptr, std::move(request));
     });
   });
   for (const std::string path : {"/metrics", "/console/icon.svg"}) {

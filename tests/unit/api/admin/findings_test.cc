@@ -98,16 +98,26 @@ TEST(Findings, NameEachDepartureFromTheChecklist) {
        {"unequal-zones", [](auto&, auto& member, auto&) { member.capacity = 2; }},
        {"few-partitions", [](auto& all, auto&, auto&) { all.topology.partitions = 16; }},
        {"few-copies", [](auto& all, auto&, auto&) { all.topology.types[0].n_val = 1; }},
-       {"peers-without-tls", [](auto&, auto&, auto& node) { node.setup.peers_need_tls = false; }},
+       {"insecure", [](auto&, auto&, auto& node) { node.setup.peers_need_tls = false; }},
        {"clients-without-tls", [](auto&, auto&, auto& node) { node.setup.clients_need_tls = false; }},
-       {"admin-port-open", [](auto&, auto&, auto& node) { node.admins_need_credentials = false; }},
-       {"no-users", [](auto&, auto&, auto& node) { node.has_users = false; }},
+       {"insecure", [](auto&, auto&, auto& node) { node.admins_need_credentials = false; }},
+       {"insecure", [](auto&, auto&, auto& node) { node.has_users = false; }},
+       {"insecure", [](auto&, auto&, auto& node) { node.setup.is_closing = true; }},
+       {"few-zones", [](auto&, auto& member, auto&) { member.zone = "machine:n1"; }},
        {"little-memory", [](auto&, auto&, auto& node) { node.setup.memory_budget_bytes = kGiB - 1; }},
        {"too-many-shards", [](auto&, auto&, auto& node) { node.setup.shards = 3; }},
        {"little-free-space", [](auto&, auto&, auto& node) { node.disk.free_bytes = 39 * kGiB; }},
        {"few-open-files", [](auto&, auto&, auto& node) { node.setup.descriptors_max = 12'000; }},
        {"no-anti-entropy", [](auto&, auto&, auto& node) { node.setup.has_anti_entropy = false; }},
        {"no-log", [](auto& all, auto&, auto&) { all.has_tables_without_log = true; }}});
+}
+
+TEST(Findings, NameTheRecentClientsWithoutALogin) {
+  ExaminedCluster cluster = SoundCluster();
+  cluster.members[0].checkup->setup.is_closing = true;
+  cluster.members[0].checkup->clients.anonymous = {{"10.0.0.5", "redis", 0}, {"10.0.0.6", "http", 3'600'000}};
+  cluster.members[1].checkup->clients.anonymous = {{"10.0.0.5", "redis", 1000}};
+  EXPECT_THAT(FindingsOfChecklist(cluster).at(0).text, ::testing::EndsWith("ten minutes: 10.0.0.5 (redis)"));
 }
 
 TEST(Findings, GiveCommandsForThePlaceWhereTheNodeRuns) {

@@ -56,7 +56,7 @@ class UsersApiTest : public ::testing::Test {
   void Write(const std::string& text) { std::ofstream(file_, std::ios::trunc) << text; }
   void Open(TlsMode mode, bool allow_plaintext) {
     Write(UsersFile("sesame"));
-    auto auth = ClientAuth::Open(file_, allow_plaintext, &metrics_, Logger());
+    auto auth = ClientAuth::Open(file_, {.allow_plaintext = allow_plaintext}, &metrics_, Logger());
     ASSERT_TRUE(auth) << auth.error().message;
     auth_ = std::move(*auth);
     if (mode == TlsMode::kOff) return;

@@ -11,12 +11,21 @@ namespace {
 
 namespace http = boost::beast::http;
 
-unsigned StatusOf(const std::string& host, const std::string& origin, bool open = true, bool from_page = false) {
+// `open`: the port needs no credentials.
+unsigned StatusOfRequest(const HttpRequest& request, bool open) {
+  static const std::string kAllowed[] = {"kv.example.org"};
+  asio::io_context io;
+  const ClientStream stream{ClientStream::Socket(io.get_executor())};
+  auto refusal = RefuseCrossSiteRequest(request);
+  if (!refusal && open) refusal = HostCheck().Refuse(stream, request, kAllowed);
+  return refusal ? refusal->result_int() : 200u;
+}
+
+unsigned StatusOf(const std::string& host, const std::string& origin, bool open = true) {
   HttpRequest request(http::verb::put, "/operations/x", kHttp11);
   request.set(http::field::host, host);
   if (!origin.empty()) request.set(http::field::origin, origin);
-  const auto refusal = RefuseCrossSiteRequest(request, open, from_page);
-  return refusal ? refusal->result_int() : 200u;
+  return StatusOfRequest(request, open);
 }
 
 TEST(PageGuard, AllowsTheConsoleAndPrograms) {
@@ -36,8 +45,7 @@ TEST(PageGuard, RefusesPagesOfOtherSites) {
 
 TEST(PageGuard, RefusesPublicNamesUnlessCredentialsProtectThePort) {
   EXPECT_EQ(StatusOf("example.com:8091", "http://example.com:8091"), 403u);
-  EXPECT_EQ(StatusOf("example.com:8091", "", /*open=*/true, /*from_page=*/true), 403u);
-  EXPECT_EQ(StatusOf("example.com:8091", "http://example.com:8091", /*open=*/false), 200u);
+  EXPECT_EQ(StatusOf("KV.example.org:8091", "http://KV.example.org:8091"), 200u) << "allowed-hosts";
 }
 
 // For an open port, with the Host that nginx sends by default unless `headers` has another.
@@ -45,8 +53,7 @@ unsigned StatusBehindProxy(std::initializer_list<std::pair<const char*, const ch
   HttpRequest request(http::verb::put, "/client/ping", kHttp11);
   request.set(http::field::host, "10.0.0.1:8091");
   for (const auto& [name, value] : headers) request.set(name, value);
-  const auto refusal = RefuseCrossSiteRequest(request, open, /*from_page=*/true);
-  return refusal ? refusal->result_int() : 200u;
+  return StatusOfRequest(request, open);
 }
 
 TEST(PageGuard, AllowsTheConsoleBehindAProxy) {
@@ -72,6 +79,11 @@ TEST(PageGuard, RefusesPublicNamesThatSendTheConsolesHeader) {
   EXPECT_EQ(StatusBehindProxy({{"Host", "example.com"}, {"Referer", "http://example.com/"}, {kConsoleHeader, "1"}}),
             403u);
   EXPECT_EQ(StatusBehindProxy({{"Host", "example.com"}, {"Referer", "http://proxy/"}}), 403u);
+}
+
+TEST(PageGuard, KnowsABrowserWithoutOriginAndReferer) {
+  EXPECT_EQ(StatusBehindProxy({{"Host", "example.com"}, {"User-Agent", "Mozilla/5.0"}}), 403u);
+  EXPECT_EQ(StatusBehindProxy({{"Host", "example.com"}, {"User-Agent", "curl/8.0"}}), 200u);
 }
 
 TEST(PageGuard, KnowsPrivateHosts) {

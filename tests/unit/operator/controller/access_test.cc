@@ -69,6 +69,63 @@ TEST_F(AccessTest, UserGetsASecretToLogInWith) {
   EXPECT_EQ(WrittenUsers().Find("shop"), nullptr);
 }
 
+TEST_F(AccessTest, FirstUserHasAllGrantsUntilAResourceTakesItOver) {
+  PassUsers();
+  const std::string password = SecretField("demo-users", "password");
+  const std::string key_id = SecretField("demo-users", kAwsKeyIdField);
+  ASSERT_TRUE(LogsIn("app", password));
+  EXPECT_TRUE(May("app", Permission::kPut));
+  const PasswordHash of_open_connections = WrittenUsers().Find("app")->password;
+
+  AddUser("app");
+  PassUsers();
+  EXPECT_FALSE(May("app", Permission::kPut));
+  EXPECT_EQ(WrittenUsers().Find("app")->password, of_open_connections);
+  EXPECT_NE(WrittenUsers().FindByAccessKey(key_id), nullptr);
+  EXPECT_EQ(SecretField("app-dynamo", "password"), password);
+  EXPECT_EQ(SecretField("demo-users", "password"), password);
+
+  Delete("users", "app");
+  PassUsers();
+  PassUsers();
+  EXPECT_EQ(WrittenUsers().Find("app"), nullptr);
+  EXPECT_EQ(SecretField("demo-users", "password"), "");
+}
+
+TEST_F(AccessTest, ClusterThatAlreadyDemandsLoginsGetsNoFirstUser) {
+  api.Do("POST", PathOf("secrets"),
+         {{"metadata", {{"name", "demo-users"}, {"labels", {{kManagedByLabel, kOperatorName}}}}},
+          {"data", {{"hashes.json", Base64Encode("{}")}}}});
+  api.Do("PATCH", PathOf("clusters", "demo") + "/status", {{"status", {{"ring", {{"epoch", 1}}}}}});
+  PassUsers();
+  EXPECT_EQ(WrittenUsers().Find("app"), nullptr);
+  Patch("clusters", "demo", {{"spec", {{"auth", nullptr}}}});
+  PassUsers();
+  EXPECT_NE(WrittenUsers().Find("app"), nullptr) << "an open cluster that once had users";
+}
+
+TEST_F(AccessTest, StarStandsForAllTypesOrBuckets) {
+  const auto of = [](Object grant) {
+    grant["permissions"] = json::array{"riak_kv.get"};
+    return Object{{"grants", json::array{std::move(grant)}}};
+  };
+  AddUser("types", of({{"type", "*"}}));
+  AddUser("buckets", of({{"type", "sets"}, {"bucket", "*"}}));
+  AddUser("others", of({{"type", "default"}, {"bucket", "*"}}));
+  PassUsers();
+  EXPECT_TRUE(May("types", Permission::kGet));
+  EXPECT_TRUE(May("buckets", Permission::kGet));
+  EXPECT_FALSE(May("others", Permission::kGet));
+  EXPECT_EQ(Said("users", "types"), "True Ready: ");
+}
+
+TEST_F(AccessTest, FirstNodesOfAClusterKnowTheAccessKeys) {
+  Delete("secrets", "demo-binding");
+  AddUser("shop");
+  PassUsers();
+  EXPECT_NE(WrittenUsers().FindByAccessKey(SecretField("shop-dynamo", kAwsKeyIdField)), nullptr);
+}
+
 TEST_F(AccessTest, UserGetsAnAccessKeyOnceTheNodesServeTables) {
   AddUser("shop", {{"grants", Grants("dynamodb.read")}});
   PassUsers();
@@ -160,7 +217,7 @@ TEST_F(AccessTest, UsersAreWrittenAsLongAsAPodHasThem) {
     AddUser("gone");
     PassUsers();
     ASSERT_NE(WrittenUsers().Find("gone"), nullptr);
-    Patch("clusters", "demo", {{"spec", {{"auth", auth}}}});
+    Patch("clusters", "demo", {{"spec", {{"insecure", true}, {"auth", auth}}}});
     Delete("users", "gone");
     PassUsers();
     EXPECT_EQ(WrittenUsers().Find("gone"), nullptr);
@@ -267,8 +324,8 @@ TEST_F(AccessTest, UserNamesGrantsThatOpenNothing) {
     const Object grant{{"permissions", json::array{permission}}, {"type", type}, {"bucket", bucket}};
     return DoubtsAbout(json::array(1, json::value(grant)), nullptr).size();
   };
-  for (const char* bucket : {"*", "0 ", "db0", "16", "00"}) EXPECT_EQ(doubts("redis", bucket), 1u) << bucket;
-  EXPECT_EQ(doubts("redis", "15"), 0u);
+  for (const char* bucket : {"0 ", "db0", "16", "00"}) EXPECT_EQ(doubts("redis", bucket), 1u) << bucket;
+  for (const char* bucket : {"15", "*"}) EXPECT_EQ(doubts("redis", bucket), 0u) << bucket;
   EXPECT_EQ(doubts("redis", "100"), 1u);
   for (const char* bucket : {"0", "99", "116"}) EXPECT_EQ(doubts("redis-consistent", bucket), 1u) << bucket;
   for (const char* bucket : {"100", "115"}) EXPECT_EQ(doubts("redis-consistent", bucket), 0u) << bucket;
@@ -337,7 +394,7 @@ TEST_F(AccessTest, InvalidUserKeepsNoOtherOut) {
   EXPECT_THAT(Said("users", "taken"), HasSubstr("already exists"));
   EXPECT_THAT(Said("users", "later"), StartsWith("False TooManyGrants: "));
   EXPECT_TRUE(May("shop", Permission::kGet));
-  EXPECT_EQ(WrittenUsers().size(), 2u);
+  EXPECT_EQ(WrittenUsers().size(), 3u) << "app, shop and large";
   Delete("users", "shop");
   PassUsers();
   EXPECT_EQ(WrittenUsers().Find("shop"), nullptr);
@@ -347,10 +404,10 @@ TEST_F(AccessTest, OnlyAPasswordThatGoesIntoTheFileIsHashed) {
   AddUser("wrong", {{"grants", Grants("riak_kv.fly")}});
   for (const char* name : {"large", "later"}) AddUser(name, {{"grants", Grants("riak_kv.get", 55, 10'000)}});
   PassUsers(), PassUsers();
-  EXPECT_EQ(passwords_hashed, 1);
+  EXPECT_EQ(passwords_hashed, 2) << "those of app and large";
   Patch("users", "wrong", {{"spec", {{"grants", Grants("riak_kv.get")}}}});
   PassUsers(), PassUsers();
-  EXPECT_EQ(passwords_hashed, 2);
+  EXPECT_EQ(passwords_hashed, 3);
   EXPECT_TRUE(LogsIn("wrong", SecretField("wrong-dynamo", "password")));
 }
 

@@ -187,7 +187,7 @@ TEST(Binding, FollowsThePodsAndNotARefusedSpec) {
     world.Turn(3);
     EXPECT_EQ(ConditionOf(world, "Degraded").status, "True");
     expect(!secured);
-    EXPECT_EQ(kube::ArrayAt(world.api.Get("/api/v1/namespaces/shop/services/demo"), "spec.ports").size(), 3u);
+    EXPECT_EQ(kube::ArrayAt(world.api.Get("/api/v1/namespaces/shop/services/demo"), "spec.ports").size(), 4u);
     RefuseTemplates(world, false);
     ASSERT_TRUE(world.RunUntilReady(200));
     expect(secured);
@@ -215,12 +215,13 @@ TEST(Binding, GetsANewLoginWhileAChangeIsRefused) {
 
 TEST(Binding, HasTheAddressThatMostPodsTake) {
   World world;
+  world.Apply({{"tls", {{"clients", "Required"}}}});
   ASSERT_TRUE(world.RunUntilReady());
   for (const int partition : {2, 1}) {
-    world.Apply({{"tls", {{"clients", "Required"}}}, {"update", {{"partition", partition}}}});
+    world.Apply({{"tls", {{"clients", "Disabled"}}}, {"update", {{"partition", partition}}}});
     world.Turn(1);
     ASSERT_TRUE(world.RunUntilReady(200));
-    EXPECT_EQ(world.SecretText("demo-binding", "uri").starts_with("https"), partition == 1);
+    EXPECT_EQ(world.SecretText("demo-binding", "uri").starts_with("https"), partition == 2);
   }
 }
 

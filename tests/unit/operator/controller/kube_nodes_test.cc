@@ -38,6 +38,12 @@ TEST(KubeNodeOf, IsTheOnlyNodeThatCanMountTheVolume) {
   EXPECT_EQ(KubeNodeOf({{"spec", Object{}}}), "");
 }
 
+ClusterStatus WithRing() {
+  ClusterStatus status;
+  status.ring_epoch = 1;
+  return status;
+}
+
 class KubeNodesTest : public ::testing::Test {
  protected:
   KubeNodesTest() { client_ = *kube::RestClient::Make(api_.config(), &clock_, nullptr, {}); }
@@ -99,7 +105,7 @@ TEST_F(KubeNodesTest, AreUnknownIfApiServerFails) {
   Observed observed;
   observed.nodes.emplace_back().expected = true;
   observed.nodes[0].volume_name = "v";
-  EXPECT_FALSE(ReadKubeNodes(reader(), {}, {}, &observed));
+  EXPECT_FALSE(ReadKubeNodes(reader(), {}, WithRing(), &observed));
   EXPECT_EQ(observed.nodes[0].kube_node.state, KubeNodeState::kUnknown);
 }
 
@@ -114,7 +120,7 @@ TEST_F(KubeNodesTest, AreReadForUnresponsiveNodesAndOtherwiseOnlyById) {
   Object volume = VolumeOf({TermOf("kubernetes.io/hostname", {"m1"})});
   volume["metadata"] = Object{{"name", "v"}};
   api_.Do("POST", "/api/v1/persistentvolumes", volume);
-  ASSERT_TRUE(ReadKubeNodes(reader(), {}, {}, &observed));
+  ASSERT_TRUE(ReadKubeNodes(reader(), {}, WithRing(), &observed));
   EXPECT_EQ(observed.nodes[0].kube_node.state, KubeNodeState::kGone);
   for (size_t i = 1; i < 4; ++i) EXPECT_EQ(observed.nodes[i].kube_node.name, "") << i;
   EXPECT_EQ(observed.nodes[1].kube_node.id, "id-1");
@@ -124,7 +130,7 @@ TEST_F(KubeNodesTest, AreUnknownForDeletedVolume) {
   Observed observed;
   observed.nodes.emplace_back().expected = true;
   observed.nodes[0].volume_name = "v";
-  ASSERT_TRUE(ReadKubeNodes(reader(), {}, {}, &observed));
+  ASSERT_TRUE(ReadKubeNodes(reader(), {}, WithRing(), &observed));
   EXPECT_EQ(observed.nodes[0].kube_node.state, KubeNodeState::kUnknown);
 }
 

@@ -14,6 +14,7 @@
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/objects/refused_field.h"
 #include "operator/cluster/objects/template_hash.h"
+#include "operator/cluster/plan/plan_security.h"
 #include "operator/controller/node_access.h"
 #include "tests/lib/paths.h"
 #include "tests/unit/operator/spec_of.h"
@@ -251,10 +252,12 @@ TEST(PodTemplate, AddsToTolerationsAndSpreading) {
   for (const char* list :
        {"affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution", "topologySpreadConstraints"}) {
     const json::array& items = kube::ArrayAt(pods, list);
-    ASSERT_EQ(items.size(), 2u) << list;
+    ASSERT_GE(items.size(), 2u) << list;
     EXPECT_EQ(items[0].at("topologyKey"), "kubernetes.io/hostname");
     EXPECT_EQ(items[1].at("topologyKey"), "row");
   }
+  ASSERT_EQ(pods.at("topologySpreadConstraints").as_array().size(), 3u);
+  EXPECT_EQ(pods.at("topologySpreadConstraints").at(2).at("topologyKey"), "topology.kubernetes.io/zone");
   EXPECT_EQ(pods.at("topologySpreadConstraints").at(0).at("maxSkew"), 1);
   EXPECT_THAT(SpecOfText(text).ignored,
               ::testing::ElementsAre(HasSubstr("topologySpreadConstraints[kubernetes.io/hostname]")));
@@ -498,7 +501,10 @@ TEST(TemplateHash, OfReleasedSpecsStays) {
   const json::array released = json::parse(text.str()).get_array();
   ASSERT_GT(released.size(), 30u);
   for (const json::value& item : released) {
-    ClusterSpec spec = SpecOf(item.at("spec").get_object());
+    Object fields = item.at("spec").get_object();
+    fields["insecure"] = false;
+    ClusterSpec spec = SpecOf(fields);
+    spec.Use(ReachedSecurity(spec, ClusterStatus()));
     if (spec.tls_peers != ClusterSpec::PeerTls::kDisabled) spec.tls_peer_mode = "required";
     json::array templates;
     for (const RackSpec& rack : spec.racks) templates.emplace_back(TemplateHashOf(spec, rack));

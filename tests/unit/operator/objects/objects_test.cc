@@ -70,7 +70,7 @@ TEST(Objects, StatefulSetFollowsItsRack) {
   EXPECT_EQ(Variable(container, "DYNAMO_NAME"), "metadata.name");
   EXPECT_EQ(Variable(container, "DYNAMO_ADVERTISE_ADDRESS"), "status.podIP");
   EXPECT_EQ(Variable(container, "DYNAMO_SEEDS_KUBERNETES"), "demo-nodes");
-  EXPECT_EQ(container.at("args"), (json::array{"--siblings-max=50"}));
+  EXPECT_EQ(container.at("args"), (json::array{"--siblings-max=50", "--dynamodb-port=8000"}));
   EXPECT_EQ(StringAt(container, "readinessProbe.httpGet.path"), "/readyz");
   EXPECT_EQ(StringAt(container, "resources.requests.memory"), "1Gi");
   EXPECT_THAT(json::serialize(*Find(set, "spec.template.spec.affinity")), HasSubstr("\"values\":[\"z2\"]"));
@@ -271,7 +271,8 @@ TEST(Objects, ServicesSelectTheNodes) {
   EXPECT_EQ(StringAt(Find(client, "metadata.ownerReferences")->get_array().at(0).get_object(), "uid"), "u1");
   RenderInput input = InputFor(spec);
   const Object plain = RenderBinding(input);
-  input.client_authorities = "PEM", input.username = "app", input.password = "secret";
+  input.client_authorities = "PEM";
+  input.login = {{"username", "app"}, {"password", "secret"}};
   const Object secured = RenderBinding(input);
   EXPECT_EQ(StringAt(plain, "type"), "servicebinding.io/dynamo");
   EXPECT_EQ(Find(plain, "data")->get_object().if_contains("ca.crt"), nullptr);
@@ -286,16 +287,16 @@ TEST(Objects, NetworkPolicyRestrictsAdminPort) {
   EXPECT_THAT(policy, HasSubstr("\"kubernetes.io/metadata.name\":\"monitoring\""));
   EXPECT_THAT(policy, Not(HasSubstr("{\"namespaceSelector\":{}}")));
   EXPECT_THAT(json::serialize(RenderNetworkPolicy(Zones(), {})), HasSubstr("{\"namespaceSelector\":{}}"));
-  EXPECT_THAT(policy,
-              HasSubstr("{\"ports\":[{\"protocol\":\"TCP\",\"port\":8098},{\"protocol\":\"TCP\",\"port\":8087}]}"));
+  EXPECT_THAT(policy, HasSubstr(R"({"ports":[{"protocol":"TCP","port":8098},{"protocol":"TCP","port":8087},)"
+                                R"({"protocol":"TCP","port":8000}]})"));
 }
 
 TEST(Objects, ClientsOfRedisReachTheirPort) {
   const ClusterSpec spec = SpecOf({{"config", {{"redis-port", 6379}}}});
   EXPECT_THAT(json::serialize(RenderClientService(spec)), HasSubstr("{\"name\":\"redis\",\"port\":6379"));
-  EXPECT_THAT(json::serialize(RenderNetworkPolicy(spec, {})), HasSubstr("8087},{\"protocol\":\"TCP\",\"port\":6379}]"));
+  EXPECT_THAT(json::serialize(RenderNetworkPolicy(spec, {})), HasSubstr(R"({"protocol":"TCP","port":6379})"));
   const Object container = ContainerOf(RenderStatefulSet(InputFor(spec), 0));
-  EXPECT_EQ(container.at("args"), (json::array{"--redis-port=6379"}));
+  EXPECT_EQ(container.at("args"), (json::array{"--redis-port=6379", "--dynamodb-port=8000"}));
   EXPECT_THAT(json::serialize(container.at("ports")), HasSubstr("{\"name\":\"redis\",\"containerPort\":6379}"));
   EXPECT_EQ(Base64Decode(Find(RenderBinding(InputFor(spec)), "data.redisPort")->get_string()), "6379");
   EXPECT_THAT(json::serialize(RenderClientService(Zones())), Not(HasSubstr("redis")));
@@ -320,7 +321,9 @@ TEST(Objects, BindingHasAllThatAnSdkOfAwsNeeds) {
 TEST(Objects, TheBudgetIsTheRequestWhereThereIsNoLimit) {
   const auto arguments = [](const char* fields) {
     const ClusterSpec spec = SpecOf(json::parse(fields).as_object());
-    return json::serialize(ContainerOf(RenderStatefulSet(InputFor(spec), 0)).at("args"));
+    json::array all = ContainerOf(RenderStatefulSet(InputFor(spec), 0)).at("args").as_array();
+    all.erase(std::ranges::find(all, json::value("--dynamodb-port=8000")));
+    return json::serialize(all);
   };
   EXPECT_EQ(arguments("{}"), "[]");
   EXPECT_EQ(arguments(R"({"pod": {"resources": {"requests": {"memory": "2Gi"}}}})"),
@@ -418,7 +421,7 @@ TEST(Objects, AreRenderedWithoutKubernetes) {
   ASSERT_TRUE(list);
   const auto parsed = kube::ParseObject(*list);
   ASSERT_TRUE(parsed);
-  EXPECT_EQ(parsed->at("items").get_array().size(), 10u);
+  EXPECT_EQ(parsed->at("items").get_array().size(), 11u);
   EXPECT_FALSE(RenderList("[]", "dynamo"));
   EXPECT_FALSE(RenderList(R"({"spec": {"replicas": 1}})", "dynamo"));
 }
@@ -446,7 +449,7 @@ TEST(Objects, CredentialsOfBackupsAreMountedIfNamed) {
   const ClusterSpec spec = SpecOf({{"config", config}, {"backup", {{"credentialsSecret", "s3"}}}});
   const Object set = RenderStatefulSet(InputFor(spec), 0);
   EXPECT_EQ(Variable(ContainerOf(set), "DYNAMO_BACKUP_CREDENTIALS_FOLDER"), "/etc/dynamo/backup");
-  EXPECT_EQ(ContainerOf(set).at("args"), (json::array{"--backup-s3-region=x"}));
+  EXPECT_EQ(ContainerOf(set).at("args"), (json::array{"--backup-s3-region=x", "--dynamodb-port=8000"}));
   const std::string text = json::serialize(set);
   EXPECT_THAT(text, HasSubstr(R"({"name":"backup-credentials","mountPath":"/etc/dynamo/backup","readOnly":true})"));
   EXPECT_THAT(text, HasSubstr(R"({"name":"backup-credentials",)"
@@ -497,7 +500,8 @@ TEST(Objects, SettingsWithOwnFieldsAreNoArguments) {
   const ClusterSpec spec = SpecOf(
       {{"config", {{"transfer-bytes-per-second", "7"}, {"listen-address", "127.0.0.1"}, {"sibling-max", "50"}}}});
   const Object container = ContainerOf(RenderStatefulSet(InputFor(spec), 0));
-  EXPECT_EQ(container.at("args"), (json::array{"--sibling-max=50"})) << "the node rejects unknown settings";
+  EXPECT_EQ(container.at("args"), (json::array{"--sibling-max=50", "--dynamodb-port=8000"}))
+      << "the node rejects unknown settings";
 }
 
 TEST(Objects, NodesKeepThePortsOfTheServiceAndTheProbes) {
@@ -510,7 +514,7 @@ TEST(Objects, NodesKeepThePortsOfTheServiceAndTheProbes) {
                                      {"config", "/var/lib/dynamo/node.yaml"},
                                      {"siblings-max", 50}}}});
   const Object container = ContainerOf(RenderStatefulSet(InputFor(spec), 0));
-  EXPECT_EQ(container.at("args"), (json::array{"--siblings-max=50"}));
+  EXPECT_EQ(container.at("args"), (json::array{"--siblings-max=50", "--dynamodb-port=8000"}));
 }
 
 TEST(Objects, OfARefusedSpecAreThoseThatDoNotDependOnIt) {

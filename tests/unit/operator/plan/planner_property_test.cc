@@ -203,6 +203,9 @@ struct Judge {
     }
     return operation() == nullptr ? "" : "during an operation";
   }
+  std::string operator()(const SetSecurity& set) const {
+    return LowerOf(set.security, scene.spec.WantedSecurity()) == set.security ? "" : "more security than is wanted";
+  }
   std::string operator()(const GrowVolume& grow) const {
     const NodeView* node = scene.observed.FindNode(grow.node);
     const bool its_turn = In(Step::kResize) && operation()->volume_uid == grow.volume_uid;

@@ -103,7 +103,7 @@ TEST(ClusterSpec, ReportsInvalidField) {
        "spec.tls.issuerRef.kind"},
       {{{"tls", {{"peers", "SecretRef"}}}}, "spec.tls.peersSecret"},
       {{{"tls", {{"clients", "Sometimes"}}}}, "spec.tls.clients"},
-      {{{"auth", {{"enabled", true}, {"usersSecret", "users"}}}}, "spec.auth.enabled"},
+      {{{"clientGracePeriod", "soon"}}, "spec.clientGracePeriod"},
       {{{"transfer", {{"bandwidth", "fast"}}}}, "spec.transfer.bandwidth"},
       {{{"transfer", {{"bandwidth", "0"}}}}, "spec.transfer.bandwidth"},
       {{{"transfer", {{"maxConcurrent", 0}}}}, "spec.transfer.maxConcurrent"},

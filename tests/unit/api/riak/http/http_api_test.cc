@@ -119,7 +119,9 @@ TEST_F(HttpApiTest, RejectsCrossSiteRequests) {
     ApiEnv env{&handler, nullptr, nullptr, {}, "node-1"};
     env.secure_referer_check = check_referer;
     HttpApi api(env);
-    const auto response = RunNow(api.Authorize(nullptr, head));
+    asio::io_context io;
+    const auto response =
+        RunNow(api.Authorize(std::make_shared<Connection>(Connection::Socket(io.get_executor())), head));
     return response ? response->result_int() : 0;
   };
   for (const char* own : {"http://store:8098", "https://Store:8098/"}) {
@@ -135,7 +137,7 @@ TEST_F(HttpApiTest, RejectsCrossSiteRequests) {
     // A web proxy may forward the Referer header of its own site.
     EXPECT_EQ(refusal({{"Referer", foreign}}, /*check_referer=*/false), 0u) << foreign;
   }
-  EXPECT_EQ(refusal({{"Origin", "http://app.example"}}), 0u);
+  EXPECT_EQ(refusal({{"Origin", "http://app.example"}}), 403u) << "a page can hide its Referer";
   EXPECT_EQ(refusal({{"Origin", "null"}}, /*check_referer=*/false), 403u);
 }
 
