@@ -4,6 +4,7 @@ const browser = [
   'DecompressionStream',
   'ReadableStream',
   'document',
+  'history',
   'location',
   'sessionStorage',
   'innerWidth',
