@@ -193,7 +193,9 @@ Status AssignSecrets(const GivenSettings& given, NodeConfig& config) {
       {"tls-admin", "optional"},  // Health checks and Prometheus need no certificate authority.
       {"tls-admin-folder", folder},
       {"admin-token-file", fmt::format("{}/{}", folder, secrets_folder::kAdminToken)},
-      {"auth-users-file", fmt::format("{}/{}", folder, secrets_folder::kUsers)}};
+      {"auth-users-file", fmt::format("{}/{}", folder, secrets_folder::kUsers)},
+      // A node with a users file of its own has demanded logins before, and closing must not open it.
+      {"auth-optional", config.closing && !given.contains("auth-users-file") ? "true" : "false"}};
   for (const auto& [name, value] : implied) {
     if (given.contains(name)) continue;
     if (Status assigned = Assign(*FindSetting(name), {{value}, "secrets"}, config); !assigned) return assigned;
@@ -288,8 +290,7 @@ Status CheckTls(const NodeConfig& config) {
 }
 
 Status CheckUsers(const NodeConfig& config) {
-  if (config.closing && config.auth_users_file.empty())
-    return Fail(Errc::kInvalidArgument, "closing requires secrets or auth-users-file, so that clients can log in");
+  if (config.closing && config.secrets.empty()) return Fail(Errc::kInvalidArgument, "closing requires secrets");
   if (config.auth_users_file.empty() || config.auth_allow_plaintext) return {};
   if (config.tls_client.mode != TlsMode::kOff) return {};
   return Fail(Errc::kInvalidArgument,
@@ -305,6 +306,7 @@ Status CheckIsSecured(const NodeConfig& config) {
   if (peers == TlsMode::kOff || (peers == TlsMode::kOptional && !config.closing))
     open.emplace_back("peers need no certificate (tls-peer)");
   if (config.auth_users_file.empty()) open.emplace_back("clients need no login (auth-users-file)");
+  if (config.auth_optional && !config.closing) open.emplace_back("clients need no login (auth-optional)");
   if (open.empty()) return {};
   return Fail(
       Errc::kInvalidArgument,

@@ -44,9 +44,10 @@ struct NodeConfig {
   uint16_t site_port = kSitePort;
   std::string tls_site_folder;  // Empty: the site port stays closed.
 
-  std::string secrets;    // A folder that gives the defaults of TLS, the token and the users. Empty: none.
-  bool insecure = false;  // The node may listen beyond loopback although a port is open.
-  bool closing = false;   // Clients without a login are still served.
+  std::string secrets;         // A folder that gives the defaults of TLS, the token and the users. Empty: none.
+  bool insecure = false;       // The node may listen beyond loopback although a port is open.
+  bool closing = false;        // `secrets` offers what it otherwise demands.
+  bool auth_optional = false;  // Clients without a login are still served.
   std::vector<std::string> allowed_hosts;
   TlsConfig tls_client, tls_peer, tls_admin;
   Duration tls_reload_interval{10'000'000};

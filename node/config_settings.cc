@@ -282,8 +282,8 @@ std::vector<Setting> SecuritySettings() {
              "Directory that dynamoctl secrets create has written. It switches on TLS, logins and the admin token, "
              "unless other settings name other files or modes"),
       Common("closing", DYNAMO_FIELD(closing),
-             "While a running cluster is being secured, also serve clients without a login, and list them in dynamoctl "
-             "doctor: true or false. With secrets, TLS is then optional"),
+             "While a running cluster is being secured: true or false. With it, secrets makes TLS optional, and also "
+             "logins unless auth-users-file is given"),
       Common("insecure", DYNAMO_FIELD(insecure),
              "Listen on an address other than loopback although peers need no certificate or clients no login: true or "
              "false"),
@@ -308,6 +308,9 @@ std::vector<Setting> SecuritySettings() {
              "has a ca.crt, or else the login of a user with all grants if there are users"),
       Common("auth-users-file", DYNAMO_FIELD(auth_users_file),
              "YAML file with the users of the client APIs and their grants; default: no authentication"),
+      Advanced(
+          "auth-optional", DYNAMO_FIELD(auth_optional),
+          "Although there are users, serve clients without a login, and list them in dynamoctl doctor: true or false"),
       Advanced("auth-allow-plaintext", DYNAMO_FIELD(auth_allow_plaintext),
                "Accept passwords over connections without TLS: true or false"),
       Common("secure-referer-check", DYNAMO_FIELD(secure_referer_check),

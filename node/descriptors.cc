@@ -45,12 +45,12 @@ uint32_t SiteConnectionsMax(size_t shards) {
   return static_cast<uint32_t>(std::clamp<uint64_t>(DescriptorLimit() / 16 / shards, 16, 4096));
 }
 
-std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, size_t clients_max, size_t admins_max,
-                                                           const Logger& log) {
+std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const Sizing& sizing, const Logger& log) {
   const uint64_t limit = DescriptorLimit(), others = DescriptorsInUse();
   // Allocated once and never moved, since connections point to the limiters.
   std::unique_ptr<ConnectionLimiters> limiters(
-      new ConnectionLimiters{{"admin", BoundsOfAdmins(limit, others, admins_max), log}, {clients_max}});
+      new ConnectionLimiters{{"admin", BoundsOfAdmins(limit, others, sizing.admins_max), log},
+                             {sizing.client_connection_bytes, kBytesOfAConnection, kBytesOfTls}});
   for (const ClientProtocol& protocol : ClientProtocols()) {
     limiters->clients.emplace_back(std::string(protocol.name), BoundsOfClients(limit, others, 0, shards), log,
                                    &limiters->of_clients);

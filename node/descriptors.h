@@ -9,6 +9,7 @@
 #include "node/api_servers.h"
 #include "node/env/async/scope.h"
 #include "node/env/clock.h"
+#include "node/sizing.h"
 
 namespace dynamo {
 
@@ -19,10 +20,8 @@ void RaiseDescriptorLimit();
 // The connections that one shard accepts on the site port, which others than sites may reach.
 uint32_t SiteConnectionsMax(size_t shards);
 
-// Call after the store is open, since its files reduce the descriptors left for clients. `clients_max` and `admins_max`
-// are what the memory allows.
-std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, size_t clients_max, size_t admins_max,
-                                                           const Logger& log);
+// Call after the store is open, since its files reduce the descriptors left for clients.
+std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const Sizing& sizing, const Logger& log);
 
 // Keeps adjusting the limiters to the number of descriptors that the store and peers use, and updating the
 // metrics process_open_fds and process_max_fds.

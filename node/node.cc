@@ -105,7 +105,7 @@ Checkup::Setup SetupOf(const NodeConfig& config, const Sizing& sizing) {
           .has_anti_entropy = config.service.anti_entropy_interval != Duration(0),
           .peers_need_tls = config.tls_peer.mode == TlsMode::kRequired,
           .clients_need_tls = config.tls_client.mode == TlsMode::kRequired,
-          .is_closing = config.closing};
+          .is_closing = config.auth_optional};
 }
 
 }  // namespace
@@ -118,6 +118,8 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
     node->log_.Warn("admin_unguarded doing=\"any client that reaches {} can administer the cluster; see secrets\"",
                     ToString(HostPort{node->config_.advertise_address, node->ports().admin}));
   }
+  if (node->config_.auth_optional)
+    node->log_.Warn("logins_optional doing=\"clients without a login can read and change all data; see closing\"");
   if (Status opened = node->OpenStore(); !opened) return Fail(std::move(opened.error()));
 
   node->MakeService();
@@ -137,8 +139,8 @@ Node::Node(NodeConfig config, Logger log) : config_(std::move(config)), log_(std
   for (uint32_t i = 0; i < count; ++i) shards_.push_back(std::make_unique<ShardThread>());
 }
 
-Node::Memory::Memory(const NodeConfig& config, Sizing::Tls tls, Metrics* all_metrics, const Logger& log)
-    : sizing(config, tls),
+Node::Memory::Memory(const NodeConfig& config, Metrics* all_metrics, const Logger& log)
+    : sizing(config),
       guard(sizing.budget_bytes, {AnonymousMemoryBytes, ReturnFreedMemory, std::chrono::steady_clock::now}, all_metrics,
             log),
       metrics(sizing.shares, sizing.budget_bytes, all_metrics),
@@ -168,8 +170,7 @@ Status Node::OpenSecurity() {
   auto security = Security::Open(config_, &metrics_, log_);
   if (!security) return Fail(std::move(security.error()));
   security_ = std::move(*security);
-  memory_ = std::make_unique<Memory>(
-      config_, Sizing::Tls{security_->client() != nullptr, security_->admin() != nullptr}, &metrics_, log_);
+  memory_ = std::make_unique<Memory>(config_, &metrics_, log_);
   return {};
 }
 
@@ -268,7 +269,7 @@ void Node::MakeService() {
       std::make_unique<Seeds>(&first.scope(), &first.clock(), config_.seeds, std::move(dns), AskKubernetes(config_));
 
   // After the store has opened its files, which count against the limit of descriptors.
-  limiters_ = MakeConnectionLimiters(shards_.size(), sizing.clients_max, sizing.admins_max, log_);
+  limiters_ = MakeConnectionLimiters(shards_.size(), sizing, log_);
   ServiceConfig service = sizing.service;
   service.headroom = headroom;
   service.self = Self();
@@ -380,8 +381,7 @@ void Node::PollMetrics() {
                       .block_cache = store_->block_cache().cache()->GetUsage(),
                       .write_buffers = engine->WriteBufferBytes(),
                       .compactions = engine->CompactionBytes()};
-    for (const ConnectionLimiter& api : limiters_->clients)
-      used.connections += api.open() * memory_->sizing.bytes_of_a_client;
+    used.connections += limiters_->of_clients.bytes.load(std::memory_order_relaxed);
     const Headroom& headroom = memory_->guard.headroom();
     memory_->metrics.SetOfNode(used, headroom.Measure(), headroom.promised_bytes());
   };

@@ -89,7 +89,7 @@ class Node {
   RequestStats request_stats_{&metrics_};
   StatisticsHistory statistics_history_{&metrics_};
   struct Memory {
-    Memory(const NodeConfig& config, Sizing::Tls tls, Metrics* all_metrics, const Logger& log);
+    Memory(const NodeConfig& config, Metrics* all_metrics, const Logger& log);
 
     const Sizing sizing;
     MemoryGuard guard;

@@ -44,9 +44,9 @@ Result<std::unique_ptr<Security>> Security::Open(const NodeConfig& config, Metri
   security->admin_ = std::move(*admin);
 
   if (!config.auth_users_file.empty()) {
-    auto users =
-        ClientAuth::Open(config.auth_users_file,
-                         {.allow_plaintext = config.auth_allow_plaintext, .closing = config.closing}, metrics, log);
+    auto users = ClientAuth::Open(config.auth_users_file,
+                                  {.allow_plaintext = config.auth_allow_plaintext, .closing = config.auth_optional},
+                                  metrics, log);
     if (!users) return Fail(users.error().code, "auth-users-file: " + users.error().message);
     security->users_ = std::move(*users);
     security->reloading_users_ = std::jthread(ReloadUsersForever, security->users(), config.tls_reload_interval);

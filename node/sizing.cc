@@ -13,9 +13,6 @@ namespace {
 constexpr uint64_t kKibibyte = 1u << 10, kMebibyte = 1u << 20;
 constexpr uint64_t kProgramBytes = 12 * kMebibyte;
 
-// With a small request, and what the kernel has for a socket. TLS adds four buffers of a record each, and a session.
-uint64_t BytesOfAConnection(bool tls) { return (tls ? 112 : 32) * kKibibyte; }
-
 // Writes skip the read of the object if the key's version vector is cached.
 size_t VclockCacheEntries(size_t of_setting, uint64_t bytes) {
   constexpr size_t kMost = 1u << 20;
@@ -58,14 +55,13 @@ uint64_t MemoryBudget(const NodeConfig& config) {
   return std::min(MemoryLimitBytes().value_or(host / 4), host);
 }
 
-Sizing::Sizing(const NodeConfig& config, Tls tls)
+Sizing::Sizing(const NodeConfig& config)
     : budget_bytes(std::max(MemoryBudget(config), kMemoryBudgetMin)),
       shards(ShardCount(config)),
       store(StoreMemory::FitInto(MemoryBudget(config), shards)),
       service(FitService(config.service, budget_bytes, MemoryBudget(config), shards)),
-      bytes_of_a_client(BytesOfAConnection(tls.clients)),
-      clients_max(budget_bytes / 8 / bytes_of_a_client),
-      bytes_of_an_admin(BytesOfAConnection(tls.admins)),
+      client_connection_bytes(budget_bytes / 8),
+      bytes_of_an_admin(kBytesOfAConnection + (config.tls_admin.mode == TlsMode::kOff ? 0 : kBytesOfTls)),
       // Apart from those of clients, since a probe that fails gets the node restarted.
       admins_max(budget_bytes / 64 / bytes_of_an_admin),
       handshakes_max(std::clamp<size_t>(budget_bytes / 64 / shards / kBytesOfAHandshake, 8, 1024)),

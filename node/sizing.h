@@ -14,6 +14,10 @@ namespace dynamo {
 // A lower budget only makes the caches and write buffers smaller.
 inline constexpr uint64_t kMemoryBudgetMin = 128u << 20;
 inline constexpr uint64_t kBytesOfAHandshake = 256u << 10;
+// With a small request, and what the kernel has for a socket.
+inline constexpr uint64_t kBytesOfAConnection = 32u << 10;
+// In addition: four buffers of a record each, and a session.
+inline constexpr uint64_t kBytesOfTls = 80u << 10;
 
 uint32_t ShardCount(const NodeConfig& config);
 uint64_t MemoryBudget(const NodeConfig& config);
@@ -45,12 +49,9 @@ inline constexpr std::array<MemoryShareName, 10> kMemoryShareNames{{
     {&MemoryShares::values, "values", "Larger requests, answers, messages of peers and sites, and background work"},
 }};
 
-// What one node, with or without TLS, makes of its budget.
+// What one node makes of its budget.
 struct Sizing {
-  struct Tls {
-    bool clients = false, admins = false;
-  };
-  Sizing(const NodeConfig& config, Tls tls);
+  explicit Sizing(const NodeConfig& config);
 
   uint64_t budget_bytes;
   uint32_t shards;
@@ -60,7 +61,7 @@ struct Sizing {
   ServiceConfig service;
 
   // The parts of `connections`, `handshakes` and `small_requests`.
-  size_t bytes_of_a_client = 0, clients_max = 0, bytes_of_an_admin = 0, admins_max = 0;
+  size_t client_connection_bytes = 0, bytes_of_an_admin = 0, admins_max = 0;
   size_t handshakes_max = 0;  // For each shard and port.
   size_t client_transfer_bytes = 0, admin_transfer_bytes = 0;
   size_t header_fields_max = 0;

@@ -143,6 +143,7 @@ struct Observed {
   bool budget_outdated = false;  // The disruption budget is missing, or does not fit the state of the nodes.
   ClientsView clients;
   std::vector<GuardSecret> guards = {};
+  bool stays_internal = false;      // The client Service does not get its type yet, because the nodes are still open.
   std::string stray_volume;         // A claim with the cluster's labels in a rack that the spec lacks; empty: none.
   std::string admin_secret_fault;   // Why nodes refuse the token of NAME-admin; empty: they do not.
   std::string backup_secret_fault;  // Why spec.backup.credentialsSecret is of no use; empty: no reason is known.

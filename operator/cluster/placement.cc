@@ -22,6 +22,15 @@ std::string ZoneOfMachine(const NodeView& node) {
   return node.pod_kube_node.empty() ? "" : admin::kMachineZonePrefix + node.pod_kube_node;
 }
 
+// A member that has moved keeps the name of its first machine as its zone.
+std::string ZoneOfMachineInRing(const Observed& observed, const NodeView& node, const admin::Topology& ring) {
+  for (const NodeView& other : observed.nodes) {
+    const admin::Member* member = MemberOf(other, ring);
+    if (member != nullptr && HoldsPlace(*member) && other.pod_kube_node == node.pod_kube_node) return member->zone;
+  }
+  return ZoneOfMachine(node);
+}
+
 // With fewer zones than copies, a zone has several copies, and the ring would not keep those on different machines.
 std::string ZoneInNewRing(const ClusterSpec& spec, const Observed& observed, const NodeView& node) {
   std::set<std::string> zones;
@@ -61,7 +70,7 @@ std::string ZoneInRing(const ClusterSpec& spec, const Observed& observed, const 
   std::string of_rack = ring == nullptr ? "" : RingZoneOf(node.rack, observed, *ring);
   if (spec.racks.size() > 1 || !spec.racks.front().zone.empty()) return of_rack;
   if (ring == nullptr) return ZoneInNewRing(spec, observed, node);
-  if (of_rack.starts_with(admin::kMachineZonePrefix)) return ZoneOfMachine(node);
+  if (of_rack.starts_with(admin::kMachineZonePrefix)) return ZoneOfMachineInRing(observed, node, *ring);
   // A second zone in a ring of one would get a copy of every key.
   const bool has_one_zone = std::ranges::all_of(
       ring->members, [&of_rack](const admin::Member& member) { return !HoldsPlace(member) || member.zone == of_rack; });

@@ -300,6 +300,9 @@ void SetClusterId(const Observed& observed, const ClusterStatus& status, const S
 std::string IgnoredFieldsOf(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   std::vector<std::string> ignored = OverriddenFields(spec);
   ignored.insert(ignored.begin(), spec.ignored.begin(), spec.ignored.end());
+  if (observed.stays_internal)
+    ignored.emplace_back(
+        "spec.service.type: it waits until the nodes require logins and TLS; see the condition Secure");
   if (!spec.restore_url.empty() && status.restore.state.empty())
     ignored.emplace_back("spec.restoreFrom: only a cluster with new volumes is filled; create a DynamoRestore instead");
   if (const int64_t partitions = PartitionsOf(spec, observed); partitions != spec.partitions)

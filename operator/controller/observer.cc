@@ -443,6 +443,20 @@ Answer<void> ReadClosed(const kube::LiveReader& reader, const ClusterSpec& spec,
   return {};
 }
 
+// A Service that is external already has clients there, and stays so while the cluster closes.
+Answer<bool> StaysInternal(const kube::LiveReader& reader, const ClusterSpec& spec, const Observed& observed) {
+  if (spec.insecure || spec.service_type == "ClusterIP") return false;
+  const auto is_open = [](const NodeView& node) {
+    return node.pod_exists && !(node.clients.DemandsLogin() && node.clients.refuses_plaintext);
+  };
+  const bool starts_open =
+      spec.closing || spec.auth_users_secret.empty() || spec.tls_clients != ClusterSpec::ClientTls::kRequired;
+  if (!starts_open && std::ranges::none_of(observed.nodes, is_open)) return false;
+  const auto service = reader.Get(kube::Services(), spec.namespace_, spec.name);
+  if (!service) return tl::unexpected(service.error());
+  return !*service || kube::StringAt(**service, "spec.type") == "ClusterIP";
+}
+
 }  // namespace
 
 RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const OperatorOptions& options,
@@ -475,6 +489,7 @@ RenderInput InputOf(const ClusterSpec& spec, const ClusterStatus& status, const 
   if (!observed.restore_name_in_use)
     input.restore = {status.restore.state, observed.restore_url, observed.restore_backup, observed.restore_time};
   input.closed = observed.closed;
+  input.stays_internal = observed.stays_internal;
   input.backup_authority = observed.backup_authority;
   input.pod_monitors = observed.pod_monitors;
   input.cert_manager = observed.cert_manager;
@@ -582,6 +597,9 @@ Answer<Observed> Observe(const kube::LiveReader& reader, const ClusterSpec& spec
       return tl::unexpected(looked.error());
   }
   if (const auto looked = ReadClosed(reader, spec, status, &observed); !looked) return tl::unexpected(looked.error());
+  const auto stays_internal = StaysInternal(reader, spec, observed);
+  if (!stays_internal) return tl::unexpected(stays_internal.error());
+  observed.stays_internal = *stays_internal;
   AskForSafetyOf(options.nodes, spec, status, &observed);
   AskForRepairOf(options.nodes, status, &observed);
   if (spec.IsSite()) observed.sites = AskForSites(options.nodes, observed.ReadyMemberExcept({}));

@@ -190,18 +190,20 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
                    [&types](const std::string&, const kube::ObjectRef& before, const kube::ObjectRef& after) {
                      if (before && NeedsReconcile(before, after)) types.WakeAllOf(NamedClusterKeyOf(*before));
                    });
-  // All users of a cluster are written together.
-  const Jobs users(DynamoUsers(), options.watch_namespace, client->get(), log, &metrics, &clock,
-                   std::make_unique<UserReconciler>(client->get(), log, cluster.nodes, RandomUuid), NamedClusterKeyOf);
-
-  // Informers only trigger reconciliations. Decisions read from the API server.
-  const kube::ListOptions ours{"app.kubernetes.io/managed-by=dynamo-operator", ""};
-  const kube::ListOptions pods{"app.kubernetes.io/name=dynamo,app.kubernetes.io/component=node", ""};
   const auto wake_cluster = [&](const std::string& key) {
     if (key.empty()) return;
     reconciler.Disturb(key);
     queue.Add(key);
   };
+  auto user_reconciler = std::make_unique<UserReconciler>(client->get(), log, cluster.nodes, RandomUuid);
+  user_reconciler->OnNewFirstLogin(wake_cluster);
+  // All users of a cluster are written together.
+  const Jobs users(DynamoUsers(), options.watch_namespace, client->get(), log, &metrics, &clock,
+                   std::move(user_reconciler), NamedClusterKeyOf);
+
+  // Informers only trigger reconciliations. Decisions read from the API server.
+  const kube::ListOptions ours{"app.kubernetes.io/managed-by=dynamo-operator", ""};
+  const kube::ListOptions pods{"app.kubernetes.io/name=dynamo,app.kubernetes.io/component=node", ""};
   const auto wake_owner = [&](const std::string&, const kube::ObjectRef& before, const kube::ObjectRef& after) {
     wake_cluster(ClusterKeyOf(after ? *after : *before));
   };

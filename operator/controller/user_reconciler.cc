@@ -427,8 +427,10 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   for (const Object& user : users) verdicts.push_back(Admit(user, *binding, *before, &table, &hash_time_left));
   auto first_login = AdmitFirstUser(*cluster, *before, users, &table);
   if (!first_login) return fail_all(first_login.error());
+  const bool has_new_login = StringAt(*first_login, "password") != StringAt(*before, "data.password");
   if (const auto written = WriteUsers(*cluster, *before, table, *std::move(first_login)); !written)
     return fail_all(written.error());
+  if (has_new_login) on_new_first_login_(key);
 
   const auto is_new = [&](size_t i) {
     return verdicts[i] && verdicts[i]->reason == "Ready" && (verdicts[i]->login_changed || !IsReadyAsItIs(users[i]));

@@ -34,6 +34,8 @@ class UserReconciler final : public kube::Reconciler {
                  uint32_t hash_iterations = kPasswordIterations, Hash hash = HashPassword);
 
   kube::ReconcileResult Reconcile(const std::string& key) override;
+  // `wake` gets the key of a cluster whose binding Secret needs another login, since Secrets are not watched.
+  void OnNewFirstLogin(std::function<void(const std::string&)> wake) { on_new_first_login_ = std::move(wake); }
 
  private:
   // What the condition Ready of a user says.
@@ -95,6 +97,7 @@ class UserReconciler final : public kube::Reconciler {
   const uint32_t hash_iterations_;
   const Hash hash_;
   RecentUserFiles recent_;
+  std::function<void(const std::string&)> on_new_first_login_ = [](const std::string&) {};
 };
 
 }  // namespace dynamo::op

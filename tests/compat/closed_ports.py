@@ -27,6 +27,7 @@ ADDRESSES = ["127.0.71.1", "127.0.71.2", "127.0.71.3"]
 HOST = ADDRESSES[0]
 # All that the admin port shows without credentials.
 OPEN_ROUTES = {"/healthz", "/readyz", "/metrics", "/console"}
+CONNECTIONS_OF_128_MIB = 512
 SECRET_KEY, SECRET_VALUE = "a-private-key", "a-private-value"
 BINARIES = pathlib.Path()
 
@@ -46,6 +47,11 @@ def listening_ports(pid: int) -> set[int]:
     sockets = {path.readlink().name for path in pathlib.Path(f"/proc/{pid}/fd").iterdir() if path.exists()}
     rows = [line.split() for line in pathlib.Path(f"/proc/{pid}/net/tcp").read_text().splitlines()[1:]]
     return {int(row[1].partition(":")[2], 16) for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in sockets}
+
+
+def ping_redis(connection: socket.socket) -> bytes:
+    connection.sendall(b"PING\r\n")
+    return connection.recv(1000)
 
 
 class ClosedPorts(unittest.TestCase):
@@ -111,6 +117,10 @@ class ClosedPorts(unittest.TestCase):
             self.secured_ctl("import", folder, "--table", "copy")
             self.assertIn("copy", self.secured_ctl("table", "list"))
 
+    def test_a_new_cluster_lists_no_tables(self) -> None:
+        with Cluster(BINARIES, ADDRESSES[:1], 16, WITH_DYNAMODB) as cluster:
+            self.assertEqual(cluster.administer("table", "list"), "")
+
     def test_users_close_the_admin_port(self) -> None:
         users = self.secrets / "users.yaml"
         users.write_text(users.read_text() + "  - {name: reader, password: sesame, grants: [{permissions: [riak_kv.get], on: any}]}\n")
@@ -142,6 +152,29 @@ class ClosedPorts(unittest.TestCase):
                 stranger = held.enter_context(socket.create_connection((HOST, ADMIN_PORT)))
                 stranger.sendall(b"GET /metrics HTTP/1.1\r\n")
                 self.assertEqual(ask_admin("/healthz")[0], 200)
+
+    def test_requests_for_metrics_do_not_keep_the_health_checks_out(self) -> None:
+        with self.open_cluster(1) as cluster:
+            self.restart_with(cluster, "--secrets", str(self.secrets), "--memory-budget-bytes", "256Mi")
+            for _ in range(100):
+                for _ in range(5):
+                    with socket.create_connection((HOST, ADMIN_PORT)) as scraper:
+                        scraper.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n")
+                self.assertEqual(ask_admin("/healthz")[0], 200)
+
+    def test_strangers_do_not_keep_users_out(self) -> None:
+        with self.open_cluster(1) as cluster, contextlib.ExitStack() as held:
+            self.restart_with(cluster, "--secrets", str(self.secrets), "--tls-client", "optional", "--memory-budget-bytes", "128Mi")
+            for _ in range(CONNECTIONS_OF_128_MIB):
+                self.assertIn(b"NOAUTH", ping_redis(held.enter_context(socket.create_connection((HOST, 6379)))))
+            wait_until(lambda: cluster.nodes[0].metric("dynamo_client_connections") < CONNECTIONS_OF_128_MIB * 0.8, minutes=1)
+            self.assertEqual(served_apis(self.binding), list(CLIENTS))
+
+    def test_a_closing_node_serves_as_many_plaintext_clients_as_an_open_one(self) -> None:
+        with self.open_cluster(1) as cluster, contextlib.ExitStack() as held:
+            self.restart_with(cluster, "--secrets", str(self.secrets), "--closing", "true", "--memory-budget-bytes", "128Mi")
+            for _ in range(CONNECTIONS_OF_128_MIB):
+                self.assertEqual(ping_redis(held.enter_context(socket.create_connection((HOST, 6379)))), b"+PONG\r\n")
 
     def test_a_running_cluster_is_closed_without_a_failed_request(self) -> None:
         with self.open_cluster(3) as cluster:

@@ -61,8 +61,8 @@ def endpoint(kube: Kubernetes) -> str:
 
 
 def objects_in(kube: Kubernetes, pod: str, url: str) -> int:
-    """Reads the latest backup back and restores it. Returns how many objects it has."""
-    kube.ctl(pod, "backup", "restore", url)
+    """Reads the latest backup back and restores one type. Returns how many objects the backup has."""
+    kube.ctl(pod, "backup", "restore", url, "--type", "siblings")
     return json.loads(kube.ctl(pod, "backup", "verify", url, "--output", "json"))["objects"]
 
 

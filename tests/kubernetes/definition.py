@@ -108,7 +108,7 @@ def defaults(kube: Kubernetes) -> str:
     if "<no description>" in explained or "EMPTY" in explained:
         raise Failed(explained)
     columns = kube.kubectl("get", "dyn").splitlines()[0].split()
-    if columns != ["NAME", "READY", "AVAILABLE", "PROGRESSING", "DEGRADED", "OPERATION", "VERSION", "AGE", "LAG"]:
+    if columns != ["NAME", "READY", "AVAILABLE", "SECURE", "PROGRESSING", "DEGRADED", "OPERATION", "VERSION", "AGE", "LAG"]:
         raise Failed(f"columns {columns}")
     return f"{len(spec)} fields with defaults; {explained.count('<')} fields explained"
 

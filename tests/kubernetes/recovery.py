@@ -97,7 +97,7 @@ def log_restore_and_loss(kube: Kubernetes) -> str:
     with serve_s3(backups.CONTROL_PLANE, (HERE / "cluster", "shell")) as s3:
         kube.kubectl("create", "secret", "generic", "demo-s3", f"--from-literal=access-key-id={s3.access_key_id}",
                      f"--from-literal=secret-access-key={s3.secret_access_key}")
-        manifest = of_page("demo").replace("config: {", f"version: test\n  config: {{backup-s3-endpoint: '{s3.url}', ")
+        manifest = of_page("demo").replace("  backup:", f"  version: test\n  config: {{backup-s3-endpoint: '{s3.url}'}}\n  backup:")
         kube.apply(manifest.partition("  restoreFrom")[0].replace(", takeOver: true", ""))
         clusters.wait_until_ready(kube, "demo", 300)
         await_log(kube, "Current")

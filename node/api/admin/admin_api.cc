@@ -149,7 +149,8 @@ Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, Htt
   if (for_client && clients != nullptr) {
     co_return co_await AnswerClient(std::move(connection), clients, std::move(request));
   }
-  if (IsCostlyOpenPage(request.target())) co_await open_pages_.AwaitTurn(connection->stream().get_executor());
+  if (IsCostlyOpenPage(request.target()) && !co_await open_pages_.AwaitTurn(connection->stream().get_executor()))
+    co_return ErrorResponse({Errc::kOverloaded, "overload: too many requests for the metrics or the console at once"});
   HttpResponse response = co_await Answer(std::move(request));
   // A shared cache would show an old state, and does not know that Admin-Authorization is a credential.
   if (response.count(beast_http::field::cache_control) == 0)

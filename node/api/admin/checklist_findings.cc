@@ -74,13 +74,14 @@ bool IsInsecure(const Checkup& node) {
 
 void CheckSecurity(const ExaminedCluster& cluster, std::vector<admin::Finding>* found) {
   if (const std::string open = NamesOfMembers(cluster, IsInsecure); !open.empty()) {
-    found->push_back({"insecure", admin::kGrave,
-                      fmt::format("The cluster is insecure: whoever reaches {} can read and change all data{}", open,
-                                  RecentClients(cluster, &admin::UnsecuredClients::anonymous, "a login")),
-                      cluster.in_pods() ? "Remove `spec.insecure`, and follow the condition `Secure`."
-                                        : "Restart the nodes with `secrets` and `closing`, give all clients a login, "
-                                          "and restart the nodes without `closing`.",
-                      "docs/security.md#close-a-running-cluster"});
+    found->push_back(
+        {"insecure", admin::kGrave,
+         fmt::format("The cluster is insecure: whoever reaches {} can read and change all data{}", open,
+                     RecentClients(cluster, &admin::UnsecuredClients::anonymous, "a login")),
+         cluster.in_pods()
+             ? "Follow the condition `Secure`. The cluster closes unless it has `spec.insecure`."
+             : "Run the nodes with `secrets` and `closing` until all clients log in, and then without `closing`.",
+         "docs/security.md#close-a-running-cluster"});
   }
   const auto takes_plaintext = [](const Checkup& node) { return !node.setup.clients_need_tls; };
   if (const std::string names = NamesOfMembers(cluster, takes_plaintext); !names.empty()) {

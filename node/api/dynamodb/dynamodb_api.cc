@@ -135,7 +135,9 @@ Async<HttpResponse> DynamodbApi::AnswerConsole(HttpRequest request, std::shared_
 
 Async<Result<std::string>> DynamodbApi::Describe(std::string name) {
   const TimePoint deadline = env_->tables->NewDeadline();
-  const Result<std::vector<table::Task>> tasks = co_await env_->tables->Tasks(deadline);
+  Result<std::vector<table::Task>> tasks = co_await env_->tables->Tasks(deadline);
+  // The first CreateTable creates the bucket type.
+  if (!tasks && tasks.error().code == Errc::kNotFound) tasks.emplace();
   if (!tasks) co_return Fail(tasks.error());
   boost::json::object out;
   if (name.empty()) {

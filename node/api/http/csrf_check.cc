@@ -22,9 +22,15 @@ HttpResponse Forbidden(std::string_view why) {
   return JsonResponse(HttpStatus::forbidden, "{\"error\":\"" + std::string(why) + "\",\"code\":\"forbidden\"}\n");
 }
 
+// Also without the dot that may end a full name.
 Result<std::string> WithoutPort(std::string_view host) {
   const auto with_port = ParseHostPort(host);
-  return with_port ? Result<std::string>(with_port->host) : ParseHost(host);
+  auto alone = with_port ? Result<std::string>(with_port->host) : ParseHost(host);
+  // Without its dot, a top-level name of public DNS would look like a private one.
+  const bool is_full =
+      alone && alone->ends_with('.') && (std::ranges::count(*alone, '.') > 1 || *alone == "localhost.");
+  if (is_full) alone->pop_back();
+  return alone;
 }
 
 bool IsOwnHost(std::string_view host, std::span<const std::string> allowed) {

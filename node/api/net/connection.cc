@@ -34,6 +34,7 @@ constexpr KeepAlive kKeepAlive{.idle = std::chrono::seconds(60),
                                .interval = std::chrono::seconds(15),
                                .probes = 4,
                                .unacknowledged = std::chrono::minutes(2)};
+constexpr std::chrono::seconds kTimeToLogIn{3};
 
 }  // namespace
 
@@ -45,6 +46,11 @@ void Connection::SetIdle(std::chrono::milliseconds timeout) {
 void Connection::EndSoon() {
   ending_ = true;
   if (idle_) SetIdle(last_request_timeout_);
+}
+
+void Connection::SetSlot(ConnectionLimiter::Slot slot) {
+  slot_ = slot;
+  if (refused()) EndSoon();
 }
 
 Async<bool> Connection::AwaitMemory(size_t bytes) {
@@ -77,6 +83,8 @@ bool Connection::Stalls(std::chrono::steady_clock::time_point now, std::chrono::
 }
 
 Async<bool> Connection::Secure(TlsReloader* tls, std::chrono::milliseconds timeout) {
+  if (limiter_ != nullptr) SetSlot(limiter_->AddTls(slot_));
+  if (slot_ == ConnectionLimiter::Slot::kNone) co_return false;
   SetDeadline(timeout);
   if (!co_await AwaitMemory(kHandshakeMemory)) co_return false;
   const bool secured = co_await stream_.Secure(tls);
@@ -189,8 +197,10 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
       if (error || !self || self->closed) return;
       const auto now = std::chrono::steady_clock::now();
       const bool memory_is_short = self->MemoryIsShort();
+      const bool evicts = self->Evicts(Strangers::kEvictedAfterAWhile);
       for (const auto& connection : self->connections) {
-        if (connection->IsLate(now)) {
+        const bool is_evicted = evicts && connection->is_stranger() && now - connection->opened() > kTimeToLogIn;
+        if (connection->IsLate(now) || is_evicted) {
           connection->Close();
         } else if (memory_is_short && connection->Stalls(now, self->limits.stall_timeout)) {
           self->stalled->Add();
@@ -203,6 +213,8 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
       self->ScheduleSweep();
     });
   }
+
+  bool Evicts(Strangers how) const { return limits.strangers == how && limits.connections->IsNearlyFull(); }
 
   bool MemoryIsShort() const {
     return std::ranges::any_of(std::array{limits.transfer_memory, limits.request_memory, limits.response_memory},
@@ -236,13 +248,14 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
     return limits.connections == nullptr ? ConnectionLimiter::Slot::kServed : limits.connections->Take(descriptor);
   }
 
-  static Async<> Run(std::shared_ptr<State> self, std::shared_ptr<Connection> connection,
-                     ConnectionLimiter::Slot place) {
+  static Async<> Run(std::shared_ptr<State> self, std::shared_ptr<Connection> connection) {
+    const bool had_a_slot = !connection->refused();
     co_await self->serve(connection);
     connection->Close();
     connection->FreeMemory();
     connection->Deregister();
-    if (self->limits.connections != nullptr) self->limits.connections->Return(place);
+    if (had_a_slot && connection->refused()) self->refused->Add();  // There was no room for its TLS.
+    if (self->limits.connections != nullptr) self->limits.connections->Return(connection->slot());
     self->connections.erase(connection);
     self->open->Set(static_cast<int64_t>(self->connections.size()));
     self->NotifyWhenEmpty();
@@ -280,7 +293,7 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
     ::close(descriptor);
     return;
   }
-  if (state_->limits.evicts_strangers && state_->limits.connections->IsNearlyFull()) state_->EvictOldestStranger();
+  if (state_->Evicts(Strangers::kEvictedByNewcomers)) state_->EvictOldestStranger();
   const ConnectionLimiter::Slot place = state_->SlotFor(descriptor);
   if (place != ConnectionLimiter::Slot::kServed) state_->refused->Add();
   if (place == ConnectionLimiter::Slot::kNone) return;
@@ -290,10 +303,10 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
   auto connection = std::make_shared<Connection>(std::move(socket), state_->limits);
   connection->SetIdle(state_->limits.idle_timeout);
   if (state_->draining) connection->EndSoon();
-  if (place == ConnectionLimiter::Slot::kRefused) connection->Refuse();
+  connection->SetSlot(place);
   state_->connections.insert(connection);
   state_->open->Set(static_cast<int64_t>(state_->connections.size()));
-  Detach(state_->executor, State::Run(state_, std::move(connection), place));
+  Detach(state_->executor, State::Run(state_, std::move(connection)));
 }
 
 void ConnectionSet::Drain(std::function<void()> done) {

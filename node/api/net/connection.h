@@ -57,19 +57,20 @@ class Connection {
   ClientStream& stream() { return stream_; }
   // Of the last HTTP request that had the right password; nullptr: there was none.
   std::shared_ptr<const HttpLogin>& http_login() { return http_login_; }
-  // Enters the client into the ClientRegister, if there is one and the client lacks something.
+  // Also enters the client into the ClientRegister, if there is one and the client lacks something.
   void OnServed(Login login) {
+    if (login != Login::kNotAsked) Trust();
     if (register_ != nullptr) Register(login);
   }
   // Takes it out again, when the connection has ended.
   void Deregister();
-  // See ApiLimits::evicts_strangers.
+  // See ApiLimits::strangers.
   void Trust() { is_stranger_ = false; }
   bool is_stranger() const { return is_stranger_; }
   std::chrono::steady_clock::time_point opened() const { return opened_; }
   // Closes the connection at that time, unless the deadline is changed before.
   void SetDeadline(std::chrono::milliseconds from_now) {
-    deadline_ = std::chrono::steady_clock::now() + (refused_ ? std::min(from_now, kRefusalTime) : from_now);
+    deadline_ = std::chrono::steady_clock::now() + (refused() ? std::min(from_now, kRefusalTime) : from_now);
     idle_ = false;
   }
   // Sets the deadline for the next request; it is shorter if the connection is ending.
@@ -83,12 +84,10 @@ class Connection {
   void EndSoon();
   // Whether the current response is the last one.
   bool ending() const { return ending_; }
-  // Marks the connection as over the limit: its first request is answered with kTooManyConnections.
-  void Refuse() {
-    refused_ = true;
-    EndSoon();
-  }
-  bool refused() const { return refused_; }
+  // With a slot that is not served, the next request is answered with kTooManyConnections.
+  void SetSlot(ConnectionLimiter::Slot slot);
+  ConnectionLimiter::Slot slot() const { return slot_; }
+  bool refused() const { return slot_ == ConnectionLimiter::Slot::kRefused || slot_ == ConnectionLimiter::Slot::kNone; }
   bool IsLate(std::chrono::steady_clock::time_point now) const { return now >= deadline_; }
   bool idle() const { return idle_; }
   std::chrono::steady_clock::time_point deadline() const { return deadline_; }
@@ -131,7 +130,8 @@ class Connection {
   ClientStream stream_;
   std::chrono::milliseconds last_request_timeout_;
   BodyBudget* transfer_memory_;
-  const ConnectionLimiter* limiter_;  // Names the API.
+  ConnectionLimiter* limiter_;
+  ConnectionLimiter::Slot slot_ = ConnectionLimiter::Slot::kServed;
   ClientRegister* register_;
   std::array<std::optional<ClientRegister::Client>, kLacks.size()> registered_;  // By Lack.
   BodyReservation memory_{transfer_memory_};
@@ -139,7 +139,6 @@ class Connection {
   std::shared_ptr<const HttpLogin> http_login_;
   bool idle_ = false;
   bool ending_ = false;
-  bool refused_ = false;
   bool is_stranger_ = true;
   std::chrono::steady_clock::time_point opened_ = std::chrono::steady_clock::now();
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();

@@ -10,10 +10,17 @@ constexpr uint64_t kConnectionsOfShardMax = 10'000;  // Per API.
 constexpr uint64_t kAdminsMin = 16, kAdminsMax = 1024;
 constexpr size_t kRefusedMin = 1, kRefusedMax = 256;
 
-bool TakeOne(std::atomic<size_t>* taken, size_t max) {
-  if (taken->fetch_add(1, std::memory_order_relaxed) < max) return true;
-  taken->fetch_sub(1, std::memory_order_relaxed);
+constexpr char kMemoryBudget[] = "memory-budget-bytes";
+constexpr char kOpenFiles[] = "the limit of open files (ulimit -n, LimitNOFILE)";
+
+bool TryAdd(std::atomic<size_t>* taken, size_t more, size_t max) {
+  if (taken->fetch_add(more, std::memory_order_relaxed) + more <= max) return true;
+  taken->fetch_sub(more, std::memory_order_relaxed);
   return false;
+}
+
+bool HasMoreThanEighths(const ConnectionPool* pool, size_t eighths) {
+  return pool != nullptr && pool->bytes.load(std::memory_order_relaxed) * 8 > pool->bytes_max * eighths;
 }
 
 uint64_t FreeOf(uint64_t limit, uint64_t others) { return limit - std::min(limit, others); }
@@ -28,40 +35,58 @@ ConnectionLimiter::ConnectionLimiter(std::string api, ConnectionBounds bounds, L
       kept_max_(bounds.kept_max),
       descriptor_end_(bounds.descriptor_end) {}
 
-bool ConnectionLimiter::TakeServed(size_t max) {
-  if (!TakeOne(&served_, max)) return false;
-  if (pool_ == nullptr || TakeOne(&pool_->served, pool_->max)) return true;
+size_t ConnectionLimiter::ServedMax() const {
+  const size_t own = served_max_.load(std::memory_order_relaxed);
+  return pool_ == nullptr ? own : std::min(own, pool_->bytes_max / pool_->bytes_of_a_connection);
+}
+
+bool ConnectionLimiter::TakeServed() {
+  if (!TryAdd(&served_, 1, served_max_.load(std::memory_order_relaxed))) return false;
+  if (pool_ == nullptr || TryAdd(&pool_->bytes, pool_->bytes_of_a_connection, pool_->bytes_max)) return true;
   served_.fetch_sub(1, std::memory_order_relaxed);
   return false;
 }
 
-ConnectionLimiter::Slot ConnectionLimiter::Take(int descriptor) {
-  const size_t pool_max = pool_ == nullptr ? SIZE_MAX : pool_->max;
-  const size_t max = std::min(served_max_.load(std::memory_order_relaxed), pool_max);
-  const auto pooled = [this] { return pool_ == nullptr ? 0 : pool_->served.load(std::memory_order_relaxed); };
-  const int end = descriptor_end_.load(std::memory_order_relaxed);
-  if (descriptor < end && TakeServed(max)) {
-    // Logs a recovery only when well below the limit, since near it the state changes with each connection.
-    const bool recovered = open() <= max - max / 8 && descriptor < end - end / 8 && pooled() <= pool_max - pool_max / 8;
-    if (recovered && full_.load(std::memory_order_relaxed) && full_.exchange(false)) {
-      log_.Info("connections_served_again api={}", api_);
-    }
-    return Slot::kServed;
-  }
+ConnectionLimiter::Slot ConnectionLimiter::TakeRefused(std::string_view to_raise) {
+  const size_t max = ServedMax();
   if (!full_.exchange(true)) {
     log_.Warn(
-        "connections_refused api={} open={} open_max={} descriptors_in_use={} hint=\"raise {}, or use connection pools "
-        "in the clients\"",
-        api_, open(), max, descriptor,
-        pooled() >= pool_max ? "memory-budget-bytes" : "the limit of open files (ulimit -n, LimitNOFILE)");
+        "connections_refused api={} open={} open_max={} hint=\"raise {}, or use connection pools in the clients\"",
+        api_, open(), max, to_raise);
   }
-  return TakeOne(&refused_, std::clamp(max / 16, kRefusedMin, kRefusedMax)) ? Slot::kRefused : Slot::kNone;
+  return TryAdd(&refused_, 1, std::clamp(max / 16, kRefusedMin, kRefusedMax)) ? Slot::kRefused : Slot::kNone;
+}
+
+ConnectionLimiter::Slot ConnectionLimiter::Take(int descriptor) {
+  const int end = descriptor_end_.load(std::memory_order_relaxed);
+  if (descriptor >= end || !TakeServed()) return TakeRefused(HasMoreThanEighths(pool_, 7) ? kMemoryBudget : kOpenFiles);
+  // Logs a recovery only when well below the limit, since near it the state changes with each connection.
+  const size_t max = ServedMax();
+  const bool recovered = open() <= max - max / 8 && descriptor < end - end / 8 && !HasMoreThanEighths(pool_, 7);
+  if (recovered && full_.load(std::memory_order_relaxed) && full_.exchange(false)) {
+    log_.Info("connections_served_again api={}", api_);
+  }
+  return Slot::kServed;
+}
+
+ConnectionLimiter::Slot ConnectionLimiter::AddTls(Slot slot) {
+  if (slot != Slot::kServed || pool_ == nullptr) return slot;
+  if (TryAdd(&pool_->bytes, pool_->bytes_of_tls, pool_->bytes_max)) return Slot::kServedWithTls;
+  Return(slot);
+  return TakeRefused(kMemoryBudget);
 }
 
 void ConnectionLimiter::Return(Slot slot) {
-  if (slot == Slot::kServed) served_.fetch_sub(1, std::memory_order_relaxed);
-  if (slot == Slot::kServed && pool_ != nullptr) pool_->served.fetch_sub(1, std::memory_order_relaxed);
   if (slot == Slot::kRefused) refused_.fetch_sub(1, std::memory_order_relaxed);
+  if (slot == Slot::kRefused || slot == Slot::kNone) return;
+  served_.fetch_sub(1, std::memory_order_relaxed);
+  if (pool_ == nullptr) return;
+  const size_t of_tls = slot == Slot::kServedWithTls ? pool_->bytes_of_tls : 0;
+  pool_->bytes.fetch_sub(pool_->bytes_of_a_connection + of_tls, std::memory_order_relaxed);
+}
+
+bool ConnectionLimiter::IsNearlyFull() const {
+  return open() >= served_max_.load(std::memory_order_relaxed) / 4 * 3 || HasMoreThanEighths(pool_, 6);
 }
 
 void ConnectionLimiter::Bound(ConnectionBounds bounds) {

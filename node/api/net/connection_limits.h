@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <limits>
 #include <string>
+#include <string_view>
 
 #include "common/base/log.h"
 #include "common/base/metrics.h"
@@ -27,8 +28,10 @@ inline Labels ApiLabels(const std::string& api) { return {{"api", api}}; }
 
 // The connections of all APIs that share a part of the memory budget.
 struct ConnectionPool {
-  const size_t max;
-  std::atomic<size_t> served{0};
+  const size_t bytes_max;
+  const size_t bytes_of_a_connection = 1;
+  const size_t bytes_of_tls = 0;  // In addition.
+  std::atomic<size_t> bytes{0};
 };
 
 // The connections of one API on all shards of a node. Thread-safe.
@@ -36,6 +39,7 @@ class ConnectionLimiter {
  public:
   enum class Slot {
     kServed,
+    kServedWithTls,
     kRefused,  // Kept open only for an error response.
     kNone,     // Close at once: too many connections wait for an error response.
   };
@@ -45,12 +49,14 @@ class ConnectionLimiter {
 
   // Takes a slot for a new connection. Give it back with Return, unless it is kNone.
   Slot Take(int descriptor);
+  // Exchanges the slot of a connection that begins a TLS handshake.
+  Slot AddTls(Slot slot);
   void Return(Slot slot);
   const std::string& api() const { return api_; }
   // The number of served connections.
   size_t open() const { return served_.load(std::memory_order_relaxed); }
-  // Three quarters of the slots are taken.
-  bool IsNearlyFull() const { return open() >= served_max_.load(std::memory_order_relaxed) / 4 * 3; }
+  // Three quarters of the slots or of the pool are taken.
+  bool IsNearlyFull() const;
 
   // Changes the limits.
   void Bound(ConnectionBounds bounds);
@@ -58,7 +64,9 @@ class ConnectionLimiter {
   size_t ExcessOf(size_t connections) const;
 
  private:
-  bool TakeServed(size_t max);
+  bool TakeServed();
+  Slot TakeRefused(std::string_view to_raise);
+  size_t ServedMax() const;
 
   const std::string api_;
   const Logger log_;

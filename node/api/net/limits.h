@@ -10,6 +10,13 @@ class BodyBudget;
 class ClientRegister;
 class ConnectionLimiter;
 
+// What happens near the limit of connections to those whose client has shown no credentials.
+enum class Strangers : uint8_t {
+  kKept,
+  kEvictedAfterAWhile,  // Works across APIs and shards, which share their memory.
+  kEvictedByNewcomers,  // At once, beginning with the oldest.
+};
+
 struct ApiLimits {
   size_t object_bytes_max = 50u << 20;
   size_t object_bytes_of_setting = 0;   // Before the memory budget has lowered it.
@@ -24,8 +31,7 @@ struct ApiLimits {
   BodyBudget* redis_key_memory = nullptr;    // For the keys of Redis commands that have many.
   // Outlives the servers. nullptr: the port demands all that it offers, so no client lacks anything.
   ClientRegister* client_register = nullptr;
-  // Near the limit of connections, a new one ends the oldest whose client has shown no credentials.
-  bool evicts_strangers = false;
+  Strangers strangers = Strangers::kKept;
   // Maximum time between two requests.
   std::chrono::milliseconds idle_timeout{std::chrono::minutes(10)};
   // Maximum time to receive a whole request, and to send a whole response, or each part of one that is sent in parts.

@@ -7,16 +7,16 @@
 
 namespace dynamo {
 
-// For one thread. The limit of connections bounds the number of requests that wait.
+// For one thread.
 class Pacer {
  public:
-  explicit Pacer(std::chrono::milliseconds interval) : interval_(interval) {}
+  Pacer(std::chrono::milliseconds interval, int waiting_max) : interval_(interval), wait_max_(waiting_max * interval) {}
 
-  // Requests get their turns in the order of their arrival, an interval apart.
-  Async<> AwaitTurn(Executor executor);
+  // Requests get their turns in the order of their arrival, an interval apart. False, at once: too many wait.
+  Async<bool> AwaitTurn(Executor executor);
 
  private:
-  const std::chrono::milliseconds interval_;
+  const std::chrono::milliseconds interval_, wait_max_;
   std::chrono::steady_clock::time_point next_;
 };
 

@@ -166,6 +166,7 @@ Async<> ServeRedis(std::shared_ptr<Connection> connection, ApiEnv env, RedisShar
     for (;;) {
       connection->ClearDeadline();
       Bytes replies = co_await session.Answer();
+      if (connection->is_stranger() && session.authenticated()) connection->Trust();
       if (replies.empty() && session.ended()) co_return co_await EndAfterReplies(link.get());
       if (replies.empty()) break;
       began = true;

@@ -36,6 +36,7 @@ class RedisSession {
 
   // No further command is answered: the connection is to be closed.
   bool ended() const { return client_.ended; }
+  bool authenticated() const { return client_.authenticated(); }
   // Nothing of a further command has arrived.
   bool idle() const { return reader_.empty() && postponed_.empty(); }
   // From WATCH on: ioredis does not notice that a new connection watches nothing.

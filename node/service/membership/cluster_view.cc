@@ -9,14 +9,11 @@
 
 namespace dynamo {
 
-Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature,
-                           UnknownRelease unknown) {
+Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature) {
   std::string older;
   for (const Member& member : view.topology->members) {
     const auto known = view.nodes.find(member.id);
-    if (known == view.nodes.end() ? unknown == UnknownRelease::kIgnored : known->second.protocol_version >= version) {
-      continue;
-    }
+    if (known != view.nodes.end() && known->second.protocol_version >= version) continue;
     if (view.topology->StatusOf(member.id) == MembershipStatus::kRemoved) continue;
     const std::string release =
         known == view.nodes.end() ? "an unknown release" : "release " + known->second.software_version;

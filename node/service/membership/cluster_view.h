@@ -45,14 +45,10 @@ struct ClusterView {
 };
 using ClusterViewPtr = std::shared_ptr<const ClusterView>;
 
-// What a member counts as that has been down since this node started. It may run any release.
-enum class UnknownRelease { kOlder, kIgnored };
-
 // Call it before the first use of `feature`, whose data is corrupt to releases that do not speak this version of the
-// protocol between nodes; if they only cannot change it, ignore unknown ones. Requires a topology. kConflict: not all
-// members speak it. The message names the others; a member that is down counts by the release that it ran last.
-Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature,
-                           UnknownRelease unknown = UnknownRelease::kOlder);
+// protocol between nodes. Requires a topology. kConflict: not all members speak it. The message names the others. A
+// member that is down counts by the release that it ran last, and as older if this node has not seen it.
+Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature);
 
 // Gossip through members of the previous release can tell of nodes that this one cannot connect to. kConflict: one of
 // the `newcomers` is such a node.

@@ -248,7 +248,11 @@ std::vector<ObjectName> ObsoleteObjects(const ClusterSpec& spec, bool pod_monito
 
 std::vector<RenderedObject> RenderAll(const RenderInput& input) {
   const ClusterSpec& spec = *input.spec;
-  const ClusterSpec ports = WithPortsInUse(input);
+  ClusterSpec ports = WithPortsInUse(input);
+  if (input.stays_internal) {
+    ports.service_type = "ClusterIP";
+    ports.service_template.erase("spec");  // Some of its fields need the other type.
+  }
   Object client_service = RenderClientService(ports);
   if (input.closed) client_service["spec"].get_object()["selector"].get_object()[kClosedLabel] = "true";
   std::vector<RenderedObject> all = {

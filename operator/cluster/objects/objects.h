@@ -18,7 +18,7 @@ inline constexpr char kPeerTlsVolume[] = "peer-tls";  // The pods' volume with t
 inline constexpr char kAdminTokenVariable[] = "DYNAMO_ADMIN_TOKEN_FILE";  // For the node and dynamoctl.
 inline constexpr char kClientTlsVolume[] = "client-tls", kUsersVolume[] = "users";
 inline constexpr char kUsersFileVariable[] = "DYNAMO_AUTH_USERS_FILE";
-inline constexpr char kClosingVariable[] = "DYNAMO_CLOSING";
+inline constexpr char kClosingVariable[] = "DYNAMO_AUTH_OPTIONAL";
 inline constexpr char kLoginVolume[] = "dynamoctl-login";
 inline constexpr char kAppliedAnnotation[] = "dynamo.internal/applied";
 
@@ -42,6 +42,7 @@ struct RenderInput {
   std::vector<int> replicas;           // Of each rack's StatefulSet.
   FirstRestore restore;                // Rendered as a DynamoRestore while it is pending.
   bool closed = false;                 // The client Service selects no pod.
+  bool stays_internal = false;         // It has the type ClusterIP, whatever the spec says.
   // Size in each StatefulSet's claim template, which cannot be changed. Empty: as in the spec.
   std::vector<std::string> volume_sizes;
   std::string client_authorities;                     // CA certificates (PEM) that clients need; empty: unknown.

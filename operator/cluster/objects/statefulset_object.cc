@@ -142,8 +142,8 @@ json::array DecidedEnvironment(const RenderInput& input, const RackSpec& rack) {
   for (const MountedSecret& each : MountedSecrets(spec)) {
     for (const auto& [name, value] : each.variables) out.push_back(Variable(name, value));
   }
-  // Also on the way to TLS between the nodes, which a node does not count as secured.
-  if (spec.auth_users_secret.empty() || spec.tls_peer_mode != "required")
+  // Also on the way to logins and to TLS between the nodes, which a node does not count as secured.
+  if (spec.auth_users_secret.empty() || spec.closing || spec.tls_peer_mode != "required")
     out.push_back(Variable("DYNAMO_INSECURE", "true"));
   if (spec.closing) out.push_back(Variable(kClosingVariable, "true"));
   if (HasLogin(spec)) {

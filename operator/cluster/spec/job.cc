@@ -135,8 +135,13 @@ Job ParseJob(const kube::Object& object) {
     job.asks.as = StringAt(object, "spec.newName");
   }
   job.time = StringAt(object, "spec.time");
+  // kubectl apply drops a field that has no value, and keeps it only in this annotation.
+  const kube::Object as_written =
+      kube::ParseObject(kube::AnnotationOf(object, "kubectl.kubernetes.io/last-applied-configuration"))
+          .value_or(kube::Object{});
   for (const char* field : {"spec.time", "spec.newName", "spec.table", "spec.key", "spec.bucket", "spec.type"}) {
-    if (kube::Find(object, field) != nullptr && StringAt(object, field).empty()) job.empty_name = field;
+    const bool is_named = kube::Find(object, field) != nullptr || kube::Find(as_written, field) != nullptr;
+    if (is_named && StringAt(object, field).empty()) job.empty_name = field;
   }
   job.state = StringAt(object, "status.state");
   job.node = StringAt(object, "status.node");

@@ -34,6 +34,7 @@ constexpr NotOffered kSettings[] = {
     {"tls-admin-folder", "cannot be set; the operator and the probes use the admin port without TLS"},
     {"admin-token-file", "cannot be set; use spec.admin.authentication"},
     {"insecure", "cannot be set; use spec.insecure"},
+    {"auth-optional", "cannot be set; the operator closes the cluster unless spec.insecure is set"},
     {"closing", "cannot be set; the operator closes the cluster unless spec.insecure is set"},
     {"secrets", "cannot be set; use spec.tls and spec.auth"},
     {"listen-address", "must be :: or, for Kubernetes nodes without IPv6, 0.0.0.0", {"::", "0.0.0.0"}},

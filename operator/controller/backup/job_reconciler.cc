@@ -79,7 +79,7 @@ JobState RanBefore(const std::string& when) {
 std::string FaultOfSpec(const Job& job) {
   if (!job.restores) return "";
   if (!job.empty_name.empty())
-    return fmt::format("{} is empty: give it a value, or leave the field out to restore all", job.empty_name);
+    return fmt::format("{} is empty: give it a value, or leave the field out", job.empty_name);
   if (job.time.empty()) return "";
   if (job.time != kLatestTime && !ParseRestoreTime(job.time))
     return fmt::format("the time \"{}\" is invalid: expected latest, or one such as 2026-01-14T10:18:00Z", job.time);

@@ -134,7 +134,17 @@ TEST(Config, ClosingMakesTlsOptionalAndNeedsUsers) {
   const NodeConfig config = BeyondLoopback().With({"--secrets", "/s", "--closing", "true"}).Config();
   EXPECT_EQ(config.tls_peer.mode, TlsMode::kOptional);
   EXPECT_EQ(config.tls_client.mode, TlsMode::kOptional);
+  EXPECT_TRUE(config.auth_optional);
   EXPECT_THAT(FakeInvocation().With({"--closing", "true"}).ErrorText(), HasSubstr("closing requires secrets"));
+}
+
+TEST(Config, ClosingKeepsTheLoginsThatANodeHasDemanded) {
+  const NodeConfig config =
+      BeyondLoopback().With({"--auth-users-file", "/u", "--secrets", "/s", "--closing", "true"}).Config();
+  EXPECT_EQ(config.tls_peer.mode, TlsMode::kOptional);
+  EXPECT_FALSE(config.auth_optional);
+  EXPECT_THAT(BeyondLoopback().With({"--secrets", "/s", "--auth-optional", "true"}).ErrorText(),
+              HasSubstr("clients need no login (auth-optional)"));
 }
 
 TEST(Config, AllowedHostsAreNames) {

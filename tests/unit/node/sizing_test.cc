@@ -27,10 +27,10 @@ TEST(Sizing, ThreeNodesFitOnOneHostByDefault) {
   EXPECT_EQ(MemoryBudget(WithMemory(1u << 30)), 1u << 30);
 }
 
-Sizing SizingOf(uint64_t mib, uint32_t shards = 1, Sizing::Tls tls = {}) {
+Sizing SizingOf(uint64_t mib, uint32_t shards = 1) {
   NodeConfig config = WithMemory(mib << 20);
   config.shards = shards;
-  return {config, tls};
+  return Sizing(config);
 }
 
 TEST(Sizing, TheSharesAddUpToEachBudget) {
@@ -65,9 +65,9 @@ TEST(Sizing, TheManualHasTheTable) {
   add_row("| One Redis step, in MiB |", [&](const Sizing& of) { return mib(of.service.step_memory_bytes_max); });
   add_row("| All request bodies above 64 KiB, and likewise all responses, in MiB |",
           [&](const Sizing& of) { return mib(of.body_bytes); });
-  add_row("| Client connections |", [](const Sizing& of) { return of.clients_max; });
-  add_row("| Client connections if the client ports have TLS |",
-          [](const Sizing& of) { return SizingOf(of.budget_bytes >> 20, 1, {.clients = true}).clients_max; });
+  add_row("| Client connections |", [](const Sizing& of) { return of.client_connection_bytes / kBytesOfAConnection; });
+  add_row("| Client connections if all of them use TLS |",
+          [](const Sizing& of) { return of.client_connection_bytes / (kBytesOfAConnection + kBytesOfTls); });
   add_row("| The fields of an HTTP header |", [](const Sizing& of) { return of.header_fields_max; });
   add_row("| Unfinished handshakes at the peer port, and at the site port |",
           [](const Sizing& of) { return of.handshakes_max; });

@@ -95,6 +95,7 @@ void World::StartOperator(ClusterReconciler::Planner planner, const std::string&
       [this] { return fmt::format("00000000-0000-0000-0000-{:012}", ++ids_); }, std::move(planner));
   user_reconciler_ = std::make_unique<UserReconciler>(client_.get(), log, options.nodes, DrawSecret,
                                                       /*hash_iterations=*/1);
+  user_reconciler_->OnNewFirstLogin([this](const std::string& key) { reconciler_->Disturb(key); });
 }
 
 void World::Pass() {

@@ -77,6 +77,12 @@ Status CompleteCredentials(const CredentialFolders& folders, Settings* settings)
   }
   if (!folders.login.empty() && !MayExist(folders.login))
     return Fail(Errc::kInvalidArgument, fmt::format("--login: there is no folder {}", folders.login));
+  if (!folders.login.empty() && MayExist(fs::path(folders.login) / secrets_folder::kAdminToken)) {
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("--login: {0} has the secrets of the nodes; give it as --secrets, or give {0}/{1} as --login",
+                    folders.login, secrets_folder::kFirstUser));
+  }
   if (!folders.login.empty() || !folders.secrets.empty()) {
     const fs::path login =
         folders.login.empty() ? fs::path(folders.secrets) / secrets_folder::kFirstUser : fs::path(folders.login);

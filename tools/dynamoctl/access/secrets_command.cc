@@ -117,8 +117,13 @@ Status CreateSecrets(const Settings& settings, const SecretsArguments& arguments
     return MakeAuthority(fmt::format("Dynamo cluster {}", now), now, key);
   });
   if (!authority) return Fail(authority.error());
-  std::error_code error;
-  const bool issues = !arguments.hosts.empty() || !fs::exists(folder / "tls.crt", error);
+  const auto lacks = [&folder](const char* name) {
+    std::error_code error;
+    return !fs::exists(folder / name, error);
+  };
+  const bool issues = !arguments.hosts.empty() || lacks("tls.crt");
+  const bool has_new_token = lacks(secrets_folder::kAdminToken);
+  const bool has_new_users = lacks(secrets_folder::kUsers);
   if (Status issued = issues ? IssueCertificate(folder, *authority, *hosts, now) : Status(); !issued) return issued;
   if (Status written = WriteTokenUnlessThere(folder); !written) return written;
   if (Status written = WriteFirstUserUnlessThere(folder, *authority); !written) return written;
@@ -129,8 +134,12 @@ Status CreateSecrets(const Settings& settings, const SecretsArguments& arguments
                      boost::json::object{{"newAuthority", is_new}, {"folder", folder.string()}, {"login", login}});
   }
   std::ostream& out = *settings.out;
-  out << (is_new ? "Created " : "Kept the authority, the token and the users of ") << folder.string() << ".\n";
-  if (issues) out << fmt::format("The certificate is for {}.\n", fmt::join(*hosts, ", "));
+  out << (is_new ? "Created " : "Kept the authority of ") << folder.string() << ".\n";
+  if (!is_new) {
+    out << (has_new_token ? "Wrote a new token.\n" : "Kept the token.\n");
+    out << (has_new_users ? "Wrote a new users file, with new keys for app.\n" : "Kept the users.\n");
+  }
+  if (issues) out << fmt::format("The certificate is for {}, and for no other host.\n", fmt::join(*hosts, ", "));
   if (issues && arguments.hosts.empty()) out << "For clients on other hosts, repeat the command with --hosts.\n";
   out << "Copy the folder to each server, and give it to the nodes and to dynamoctl as --secrets.\n"
       << "Applications need only " << login << ", which has their login and ca.crt.\n";

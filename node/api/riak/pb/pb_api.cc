@@ -180,6 +180,7 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
   for (;;) {
     connection->FreeMemory();
     const bool unauthenticated = !session.IsAdmitted();
+    if (!unauthenticated) connection->Trust();
     if (reader.empty()) connection->SetIdle(unauthenticated ? env.limits.idle_timeout : kNever);
     BodyReservation room(env.limits.request_memory);
     if (!reader.Has(1) && !co_await reader.Need(1, &room)) co_return;

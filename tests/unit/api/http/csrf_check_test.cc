@@ -87,8 +87,8 @@ TEST(PageGuard, KnowsABrowserWithoutOriginAndReferer) {
 }
 
 TEST(PageGuard, KnowsPrivateHosts) {
-  for (const char* host :
-       {"10.0.0.1", "10.0.0.1:80", "[fe80::1]:8091", "node1", "demo.dynamo.svc:8091", "n.Cluster.LOCAL"}) {
+  for (const char* host : {"10.0.0.1", "10.0.0.1:80", "[fe80::1]:8091", "node1", "demo.dynamo.svc:8091",
+                           "n.Cluster.LOCAL", "localhost.", "a.svc.cluster.local."}) {
     EXPECT_TRUE(IsPrivateHost(host)) << host;
   }
   for (const char* host : {"", "example.com", "10.0.0.1.example.com:8091", "svc.example.com", "http://localhost"}) {

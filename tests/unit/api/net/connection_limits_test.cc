@@ -65,6 +65,17 @@ TEST(ConnectionPool, LimitsAllApisTogetherAndTheLogNamesTheBudget) {
   EXPECT_EQ(redis.open(), 2u);
 }
 
+TEST(ConnectionPool, CountsTlsOnlyForTheConnectionsThatUseIt) {
+  ConnectionPool pool{.bytes_max = 10, .bytes_of_a_connection = 2, .bytes_of_tls = 5};
+  ConnectionLimiter redis("redis", {}, Logger(), &pool);
+  EXPECT_EQ(redis.AddTls(redis.Take(3)), Slot::kServedWithTls);
+  EXPECT_EQ(redis.AddTls(redis.Take(4)), Slot::kRefused);
+  EXPECT_EQ(redis.AddTls(redis.Take(5)), Slot::kNone);
+  for (const Slot slot : {Slot::kServedWithTls, Slot::kRefused, Slot::kNone}) redis.Return(slot);
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(redis.Take(3 + i), Slot::kServed);
+  EXPECT_EQ(redis.Take(8), Slot::kRefused);
+}
+
 TEST(ApiLabelsTest, KeepTheFormerNameOfTheLabel) { EXPECT_EQ(ApiLabels("http"), (Labels{{"api", "http"}})); }
 
 TEST(ConnectionShareTest, LogsTheBeginningAndEndOfRejectionsOnce) {

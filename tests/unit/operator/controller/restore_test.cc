@@ -267,6 +267,9 @@ TEST_F(JobTest, RestoreWithAnEmptyNameRestoresNothing) {
   }
   EXPECT_THAT(Asked(), IsEmpty());
   EXPECT_EQ(ParseJob({{"spec", {{"key", nullptr}}}}).empty_name, "spec.key");
+  const Object applied{
+      {"kubectl.kubernetes.io/last-applied-configuration", R"({"spec": {"type": "t", "bucket": null}})"}};
+  EXPECT_EQ(ParseJob({{"metadata", {{"annotations", applied}}}, {"spec", {{"type", "t"}}}}).empty_name, "spec.bucket");
 }
 
 TEST_F(JobTest, RestoreIsReadyOnlyForTheDataThatItHasRunOn) {

@@ -115,6 +115,39 @@ TEST_F(SecurityTest, LoadBalancerTakesNoPlaintext) {
   EXPECT_THAT(Bound(kAwsEndpointField), StartsWith("https:"));
 }
 
+TEST_F(SecurityTest, OpenClusterIsNotPublishedUntilItIsClosed) {
+  const auto type = [this] {
+    return kube::StringAt(world_.api.Get("/api/v1/namespaces/shop/services/demo"), "spec.type");
+  };
+  ASSERT_TRUE(world_.RunUntilReady());
+  const Application first = StartApplication();
+  world_.Apply({{"insecure", nullptr}, {"clientGracePeriod", "2m"}, {"service", {{"type", "NodePort"}}}});
+  RunUntilSecureSays("AnonymousClients", first);
+  EXPECT_EQ(type(), "ClusterIP");
+  EXPECT_THAT(world_.GetCondition("Ready").message, HasSubstr("spec.service.type"));
+  RunUntilSecureSays("Closed", StartApplication());
+  EXPECT_EQ(type(), "NodePort");
+}
+
+TEST_F(SecurityTest, PublishedClusterStaysSoWhileItCloses) {
+  CreateOfLastRelease({{"service", {{"type", "NodePort"}}}});
+  const Application first = StartApplication();
+  world_.Apply({{"version", "1.0.0"}});
+  RunUntilSecureSays("AnonymousClients", first);
+  EXPECT_EQ(kube::StringAt(world_.api.Get("/api/v1/namespaces/shop/services/demo"), "spec.type"), "NodePort");
+}
+
+TEST_F(SecurityTest, NewKeysReachTheBindingSecretAtOnce) {
+  CreateClosed();
+  world_.Turn(3);
+  const std::string before = Bound("password");
+  world_.api.Do("DELETE", fmt::format("{}demo-users", kSecretsOfShop));
+  world_.PassUndisturbed();
+  world_.PassUndisturbed();
+  EXPECT_NE(Bound("password"), before);
+  EXPECT_EQ(Bound("password"), world_.SecretText("demo-users", "password"));
+}
+
 TEST_F(SecurityTest, InsecureClusterStaysOpen) {
   ASSERT_TRUE(world_.RunUntilReady());
   world_.Turn(20);

@@ -57,8 +57,6 @@ TEST_F(CheckMembersSpeakTest, NamesOlderAndUnknownMembers) {
   EXPECT_THAT(checked.error().message, AllOf(HasSubstr("allow_mult"), HasSubstr("node-2 (release 1.3)"),
                                              HasSubstr("node-3 (an unknown release)"), Not(HasSubstr("node-1"))));
   EXPECT_TRUE(Check(1).error().message.find("node-2") == std::string::npos);
-  EXPECT_TRUE(CheckMembersSupport(view_, 1, "Redis commands", UnknownRelease::kIgnored).has_value());
-  EXPECT_FALSE(CheckMembersSupport(view_, 2, "Redis commands", UnknownRelease::kIgnored).has_value());
 }
 
 TEST_F(CheckMembersSpeakTest, RefusesANewcomerThatIsTooOldAndNamesTheStep) {
