@@ -10,6 +10,7 @@ The old build fills the large data sets. In the rows that end in -ring, only the
 
 from __future__ import annotations
 
+import argparse
 import dataclasses
 import pathlib
 import statistics
@@ -26,20 +27,20 @@ OLD_NETWORK = "127.0.41"
 COLUMNS = {"CPU us": ("cpu_us", 0), "compact us": ("compaction_us", 0), "switches": ("thread_switches", 2), "disk reads": ("disk_reads", 2)}
 
 
-def alternate(name: str, old: Setup, new: Setup, mixes: list[str], rounds: int, seconds: float, whole_cycles: bool) -> list[list[Result]]:
+def alternate(name: str, old: Setup, new: Setup, arguments: argparse.Namespace) -> list[list[Result]]:
     """Returns the runs of the old build, and those of the new."""
     results: list[list[Result]] = [[], []]
-    with rows.ROWS[name.removesuffix("-ring")](old) as old_store, rows.ROWS[name](new) as new_store:
+    with rows.ROWS[arguments.old_row or name.removesuffix("-ring")](old) as old_store, rows.ROWS[name](new) as new_store:
         builds = list(zip((old_store, new_store), results))
         for store, _ in builds:
             store.prepare()
-        for mix in (mix for mix in rows.mixes_of(new_store) if mix in mixes):
-            for _ in range(rounds):
+        for mix in (mix for mix in rows.mixes_of(new_store) if mix in arguments.mixes):
+            for _ in range(arguments.rounds):
                 for store, runs in builds:
-                    runs.append(rows.measure(name, store, mix, rows.CONNECTIONS, seconds))
+                    runs.append(rows.measure(name, store, mix, rows.CONNECTIONS, arguments.seconds))
                 builds.reverse()  # A host that gets steadily slower favours neither build.
         for store, runs in builds:
-            rows.charge_compactions(store, runs, whole_cycles)
+            rows.charge_compactions(store, runs, arguments.whole_cycles)
     return results
 
 
@@ -56,6 +57,7 @@ def main() -> int:
     parser = rows.parser_with_setup(__doc__)
     parser.add_argument("old", type=pathlib.Path)
     parser.add_argument("--only", nargs="+", choices=[name for name in rows.ROWS if name not in rows.PEERS], default=DEFAULT_ROWS, metavar="ROW")
+    parser.add_argument("--old-row", choices=list(rows.ROWS), metavar="ROW", help="the old build runs this row instead of the same")
     parser.add_argument("--mixes", nargs="+", choices=["reads", "writes"], default=["reads", "writes"])
     parser.add_argument("--rounds", type=int, choices=range(1, 100), default=5, metavar="N")
     parser.add_argument("--seconds", type=rows.positive, default=1, help="of one run")
@@ -68,7 +70,7 @@ def main() -> int:
         old = dataclasses.replace(new, binaries=new.filler, network=OLD_NETWORK)
         print(f"{'row, load':22} {'new over old':>20}{''.join(heading.rjust(15) for heading in COLUMNS)}  errors", flush=True)
         for name in arguments.only:
-            before, after = alternate(name, old, new, arguments.mixes, arguments.rounds, arguments.seconds, arguments.whole_cycles)
+            before, after = alternate(name, old, new, arguments)
             for mix in dict.fromkeys(run.mix for run in after):
                 show([run for run in before if run.mix == mix], [run for run in after if run.mix == mix])
             errors += sum(run.errors for run in before + after)
