@@ -1,6 +1,7 @@
 #include "common/aws/aws_signature.h"
 
 #include <fmt/chrono.h>
+#include <fmt/compile.h>
 #include <fmt/format.h>
 #include <openssl/evp.h>
 
@@ -62,8 +63,8 @@ MacKey AwsSigningKey(const std::string& secret, std::string_view scope) {
 
 std::string AwsSignature(const MacKey& key, std::string_view time, std::string_view scope,
                          std::string_view canonical_request) {
-  return ToHex(
-      HmacSha256(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, ToHex(Sha256Of(canonical_request)))));
+  const std::string digest = ToHex(Sha256Of(canonical_request));
+  return ToHex(HmacSha256(key, fmt::format(FMT_COMPILE("AWS4-HMAC-SHA256\n{}\n{}\n{}"), time, scope, digest)));
 }
 
 http::Request SignForAws(std::string_view service, const AwsKeys& keys, const std::string& region, std::time_t now,

@@ -32,7 +32,8 @@ Through 64 connections, GetItem and conditional PutItem of the DynamoDB API:
 
   table                 three nodes; also says what a Scan and the deletion of an empty table cost
   table-consistent      with ConsistentRead
-  table-closed          as the operator closes a cluster: signed requests in plaintext, and TLS between the nodes
+  table-signed          the client signs its requests, and the cluster is open
+  table-closed          the same, and the cluster is closed as the operator closes it: with a user, and TLS between the nodes
   table-index           with a global index; also says how late the index is
   table-stream          with a stream of new and old images
   table-transaction     each write is a transaction of two items, with a token; also says how transactions delay other calls

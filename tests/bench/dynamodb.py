@@ -48,6 +48,15 @@ def table(
 
 
 @contextlib.contextmanager
+def signed(setup: Setup) -> Iterator[Store]:
+    """The cluster is open. The client signs as an SDK does, which takes time from the processors that it shares with the nodes."""
+    with table(setup) as store:
+        (secret := store.nodes[0].data_directory.parent / "secret").write_text("unchecked")
+        store.arguments += ["--user", "app", "--password-file", str(secret)]
+        yield store
+
+
+@contextlib.contextmanager
 def streamed(setup: Setup) -> Iterator[Store]:
     with table(setup) as store:
         node = TableClient(store.nodes[0].address)

@@ -48,6 +48,7 @@ VARIANTS: dict[str, Start] = {
     "consistent-http": partial(stores.dynamo_consistent, protocol="http"),
     "table": dynamodb.table,
     "table-consistent": partial(dynamodb.table, arguments=["--consistent-reads"]),
+    "table-signed": dynamodb.signed,
     "table-closed": partial(dynamodb.table, closed=True),
     "table-index": partial(dynamodb.table, indexed=True),
     "table-stream": dynamodb.streamed,

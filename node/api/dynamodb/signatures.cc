@@ -69,10 +69,11 @@ void AppendCanonicalHeader(const HttpRequest& request, std::string_view name, st
   const auto [first, end] = request.equal_range(name);
   for (auto field = first; field != end; ++field) {
     if (field != first) *out += ',';
-    std::string value(field->value());
-    std::ranges::replace(value, '\t', ' ');
-    std::unique_copy(value.begin(), value.end(), std::back_inserter(*out),
-                     [](char a, char b) { return a == ' ' && b == ' '; });
+    const auto begin = static_cast<std::ptrdiff_t>(out->size());
+    *out += std::string_view(field->value());
+    std::replace(out->begin() + begin, out->end(), '\t', ' ');
+    const auto are_spaces = [](char a, char b) { return a == ' ' && b == ' '; };
+    out->erase(std::unique(out->begin() + begin, out->end(), are_spaces), out->end());
   }
   *out += '\n';
 }
@@ -81,7 +82,11 @@ void AppendCanonicalHeader(const HttpRequest& request, std::string_view name, st
 Result<std::string> CanonicalHead(const HttpRequest& request, std::string_view signed_headers) {
   std::string_view query = request.target();
   const std::string path = EncodeAwsPath(TakePart(&query, '?'));
-  std::string canonical = fmt::format("{}\n{}\n{}\n", std::string_view(request.method_string()), path, query);
+  constexpr size_t kUsualBytes = 512;
+  std::string canonical;
+  canonical.reserve(kUsualBytes);
+  for (const std::string_view line : {std::string_view(request.method_string()), std::string_view(path), query})
+    canonical.append(line) += '\n';
   int needed = 0;
   std::string_view last;
   for (std::string_view rest = signed_headers; !rest.empty();) {
