@@ -42,7 +42,7 @@ std::span<const ClientProtocol> ClientProtocols() { return kClientProtocols; }
 
 ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, ConnectionLimiters* limiters, Admin admin)
     : apis_{std::move(env)} {
-  if (apis_.env.auth != nullptr) apis_.env.limits.strangers = Strangers::kEvictedAfterAWhile;
+  if (apis_.env.auth != nullptr) apis_.env.limits.strangers = &strangers_;
   for (size_t i = 0; i < ClientProtocols().size(); ++i) {
     const auto serve = std::bind_front(ClientProtocols()[i].serve, &apis_);
     clients_.push_back(MakeConnections(&limiters->clients[i], apis_.env.limits, shard, executor, serve));
@@ -61,7 +61,7 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
   limits.object_bytes_max = limits.object_bytes_of_setting = kAdminBytesMax;
   limits.transfer_memory = admin.transfer_memory;
   limits.client_register = nullptr;
-  limits.strangers = Strangers::kEvictedByNewcomers;
+  limits.strangers = &strangers_at_admin_port_;  // They must not keep the health checks out, or the node is restarted.
   admin_connections_ = MakeConnections(
       &limiters->admin, limits, shard, executor, [this, admin, limits](std::shared_ptr<Connection> connection) {
         const auto gate = std::make_shared<AdminGate>(connection, admin.auth, &apis_.env);

@@ -13,6 +13,7 @@
 #include "node/api/api_env.h"
 #include "node/api/dynamodb/dynamodb_api.h"
 #include "node/api/net/connection.h"
+#include "node/api/net/strangers.h"
 #include "node/api/redis/redis_client.h"
 #include "node/api/riak/http/http_api.h"
 #include "node/config.h"
@@ -84,6 +85,7 @@ class ApiServers {
   std::unique_ptr<ConnectionSet> MakeConnections(ConnectionLimiter* limiter, ApiLimits limits, ShardIndex shard,
                                                  Executor executor, ConnectionSet::Serve serve);
 
+  Strangers strangers_, strangers_at_admin_port_;
   ClientApis apis_;
   std::unique_ptr<AdminApi> admin_;
   std::vector<std::unique_ptr<ConnectionSet>> clients_;  // In the order of ClientProtocols().

@@ -164,11 +164,18 @@ class ClosedPorts(unittest.TestCase):
 
     def test_strangers_do_not_keep_users_out(self) -> None:
         with self.open_cluster(1) as cluster, contextlib.ExitStack() as held:
-            self.restart_with(cluster, "--secrets", str(self.secrets), "--tls-client", "optional", "--memory-budget-bytes", "128Mi")
+            self.restart_with(cluster, "--secrets", str(self.secrets), "--tls-client", "optional", "--auth-allow-plaintext", "true",
+                              "--memory-budget-bytes", "128Mi")
+            user = held.enter_context(socket.create_connection((HOST, 6379)))
+            user.sendall(f"AUTH app {self.binding.files['password']}\r\n".encode())
+            self.assertEqual(user.recv(1000), b"+OK\r\n")
             for _ in range(CONNECTIONS_OF_128_MIB):
                 self.assertIn(b"NOAUTH", ping_redis(held.enter_context(socket.create_connection((HOST, 6379)))))
-            wait_until(lambda: cluster.nodes[0].metric("dynamo_client_connections") < CONNECTIONS_OF_128_MIB * 0.8, minutes=1)
-            self.assertEqual(served_apis(self.binding), list(CLIENTS))
+            for _ in range(5):
+                self.assertEqual(served_apis(self.binding), list(CLIENTS))
+                for _ in range(20):
+                    self.assertIn(b"NOAUTH", ping_redis(held.enter_context(socket.create_connection((HOST, 6379)))))
+            self.assertEqual(ping_redis(user), b"+PONG\r\n")
 
     def test_a_closing_node_serves_as_many_plaintext_clients_as_an_open_one(self) -> None:
         with self.open_cluster(1) as cluster, contextlib.ExitStack() as held:

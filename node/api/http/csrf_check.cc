@@ -36,7 +36,9 @@ Result<std::string> WithoutPort(std::string_view host) {
 bool IsOwnHost(std::string_view host, std::span<const std::string> allowed) {
   if (IsPrivateHost(host)) return true;
   const std::string alone = WithoutPort(host).value_or("");
-  return std::ranges::any_of(allowed, [&alone](const std::string& name) { return boost::beast::iequals(name, alone); });
+  return std::ranges::any_of(allowed, [&alone](const std::string& name) {
+    return !alone.empty() && boost::beast::iequals(WithoutPort(name).value_or(""), alone);
+  });
 }
 
 }  // namespace

@@ -57,10 +57,14 @@ uint64_t ClientStream::BytesMoved() {
   return info.bytes_acked + info.bytes_received;
 }
 
-std::optional<unsigned char> ClientStream::Peek() {
-  unsigned char first = 0;
-  if (::recv(socket_.native_handle(), &first, 1, MSG_PEEK | MSG_DONTWAIT) != 1) return std::nullopt;
-  return first;
+Async<std::optional<unsigned char>> ClientStream::Peek() {
+  while (!(co_await WaitForBytes()).error) {
+    unsigned char first = 0;
+    const ssize_t bytes = ::recv(socket_.native_handle(), &first, 1, MSG_PEEK | MSG_DONTWAIT);
+    if (bytes == 1) co_return first;
+    if (bytes == 0 || errno != EAGAIN) break;
+  }
+  co_return std::nullopt;
 }
 
 bool ClientStream::Disconnected() {

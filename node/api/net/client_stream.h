@@ -28,7 +28,8 @@ class ClientStream {
   Executor get_executor() { return socket_.get_executor(); }
   Socket& socket() { return socket_; }
 
-  // Resumes when there is something to read on the socket.
+  // Resumes when there is something to read on the socket, and rarely before: an event of a socket that was closed can
+  // reach the next one.
   Async<IoResult> WaitForBytes();
   Async<IoResult> ReadSome(asio::mutable_buffer buffer);
   Async<IoResult> WriteAll(asio::const_buffer buffer);
@@ -42,8 +43,8 @@ class ClientStream {
   // What the client has sent and acknowledged so far.
   uint64_t BytesMoved();
 
-  // The next byte of the socket, without reading it; nullopt: the client has disconnected.
-  std::optional<unsigned char> Peek();
+  // Waits for the next byte of the socket, without reading it; nullopt: the connection has ended.
+  Async<std::optional<unsigned char>> Peek();
   // Whether the client has closed the connection, or has announced that it sends no more.
   bool Disconnected();
   // Runs the TLS handshake. False: it failed, which was counted and logged. `reloader` outlives this.

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "common/base/keep_alive.h"
+#include "node/api/net/strangers.h"
 
 namespace dynamo {
 namespace {
@@ -34,7 +35,6 @@ constexpr KeepAlive kKeepAlive{.idle = std::chrono::seconds(60),
                                .interval = std::chrono::seconds(15),
                                .probes = 4,
                                .unacknowledged = std::chrono::minutes(2)};
-constexpr std::chrono::seconds kTimeToLogIn{3};
 
 }  // namespace
 
@@ -50,7 +50,15 @@ void Connection::EndSoon() {
 
 void Connection::SetSlot(ConnectionLimiter::Slot slot) {
   slot_ = slot;
-  if (refused()) EndSoon();
+  if (!refused()) return;
+  unlink();  // It holds no slot that another could use.
+  EndSoon();
+}
+
+void Connection::Evict() {
+  limiter_->Return(slot_);
+  SetSlot(ConnectionLimiter::Slot::kNone);
+  Reset();
 }
 
 Async<bool> Connection::AwaitMemory(size_t bytes) {
@@ -83,6 +91,7 @@ bool Connection::Stalls(std::chrono::steady_clock::time_point now, std::chrono::
 }
 
 Async<bool> Connection::Secure(TlsReloader* tls, std::chrono::milliseconds timeout) {
+  if (strangers_ != nullptr && !refused()) strangers_->MakeRoom(*limiter_, ConnectionLimiter::Need::kTls, this);
   if (limiter_ != nullptr) SetSlot(limiter_->AddTls(slot_));
   if (slot_ == ConnectionLimiter::Slot::kNone) co_return false;
   SetDeadline(timeout);
@@ -94,8 +103,7 @@ Async<bool> Connection::Secure(TlsReloader* tls, std::chrono::milliseconds timeo
 
 Async<TlsStart> Connection::SecureIfAsked(TlsReloader* tls, ApiLimits limits) {
   SetIdle(limits.idle_timeout);
-  const IoResult waited = co_await stream_.WaitForBytes();
-  const auto first = waited.error ? std::nullopt : stream_.Peek();
+  const std::optional<unsigned char> first = co_await stream_.Peek();
   if (!first) co_return TlsStart::kEnded;
   if (*first == kTlsFirstByte)
     co_return co_await Secure(tls, limits.handshake_timeout) ? TlsStart::kReady : TlsStart::kEnded;
@@ -197,10 +205,8 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
       if (error || !self || self->closed) return;
       const auto now = std::chrono::steady_clock::now();
       const bool memory_is_short = self->MemoryIsShort();
-      const bool evicts = self->Evicts(Strangers::kEvictedAfterAWhile);
       for (const auto& connection : self->connections) {
-        const bool is_evicted = evicts && connection->is_stranger() && now - connection->opened() > kTimeToLogIn;
-        if (connection->IsLate(now) || is_evicted) {
+        if (connection->IsLate(now)) {
           connection->Close();
         } else if (memory_is_short && connection->Stalls(now, self->limits.stall_timeout)) {
           self->stalled->Add();
@@ -213,8 +219,6 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
       self->ScheduleSweep();
     });
   }
-
-  bool Evicts(Strangers how) const { return limits.strangers == how && limits.connections->IsNearlyFull(); }
 
   bool MemoryIsShort() const {
     return std::ranges::any_of(std::array{limits.transfer_memory, limits.request_memory, limits.response_memory},
@@ -233,16 +237,6 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
     for (const auto& [deadline, connection] : idle) connection->Close();
   }
 
-  // Clients without credentials must not keep the health checks out, or the node is restarted.
-  void EvictOldestStranger() {
-    Connection* oldest = nullptr;
-    for (const auto& connection : connections) {
-      if (!connection->is_stranger() || !connection->stream().socket().is_open()) continue;
-      if (oldest == nullptr || connection->opened() < oldest->opened()) oldest = connection.get();
-    }
-    if (oldest != nullptr) oldest->Reset();
-  }
-
   ConnectionLimiter::Slot SlotFor(int descriptor) const {
     if (closed) return ConnectionLimiter::Slot::kNone;
     return limits.connections == nullptr ? ConnectionLimiter::Slot::kServed : limits.connections->Take(descriptor);
@@ -254,7 +248,8 @@ struct ConnectionSet::State : std::enable_shared_from_this<ConnectionSet::State>
     connection->Close();
     connection->FreeMemory();
     connection->Deregister();
-    if (had_a_slot && connection->refused()) self->refused->Add();  // There was no room for its TLS.
+    connection->unlink();
+    if (had_a_slot && connection->refused()) self->refused->Add();  // Evicted, or no room for its TLS.
     if (self->limits.connections != nullptr) self->limits.connections->Return(connection->slot());
     self->connections.erase(connection);
     self->open->Set(static_cast<int64_t>(self->connections.size()));
@@ -293,7 +288,8 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
     ::close(descriptor);
     return;
   }
-  if (state_->Evicts(Strangers::kEvictedByNewcomers)) state_->EvictOldestStranger();
+  Strangers* const strangers = state_->limits.strangers;
+  if (strangers != nullptr) strangers->MakeRoom(*state_->limits.connections, ConnectionLimiter::Need::kConnection);
   const ConnectionLimiter::Slot place = state_->SlotFor(descriptor);
   if (place != ConnectionLimiter::Slot::kServed) state_->refused->Add();
   if (place == ConnectionLimiter::Slot::kNone) return;
@@ -303,6 +299,7 @@ void ConnectionSet::Adopt(int descriptor, bool ipv6) {
   auto connection = std::make_shared<Connection>(std::move(socket), state_->limits);
   connection->SetIdle(state_->limits.idle_timeout);
   if (state_->draining) connection->EndSoon();
+  if (strangers != nullptr) strangers->Add(connection.get());
   connection->SetSlot(place);
   state_->connections.insert(connection);
   state_->open->Set(static_cast<int64_t>(state_->connections.size()));

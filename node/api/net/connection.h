@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/basic_waitable_timer.hpp>
+#include <boost/intrusive/list_hook.hpp>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -36,7 +37,8 @@ enum class Login : uint8_t {
 
 struct HttpLogin;
 
-class Connection {
+// The base is its place among the Strangers.
+class Connection : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
  public:
   using Socket = ClientStream::Socket;
 
@@ -52,6 +54,7 @@ class Connection {
         last_request_timeout_(limits.last_request_timeout),
         transfer_memory_(limits.transfer_memory),
         limiter_(limits.connections),
+        strangers_(limits.strangers),
         register_(limits.client_register) {}
 
   ClientStream& stream() { return stream_; }
@@ -64,10 +67,12 @@ class Connection {
   }
   // Takes it out again, when the connection has ended.
   void Deregister();
-  // See ApiLimits::strangers.
-  void Trust() { is_stranger_ = false; }
-  bool is_stranger() const { return is_stranger_; }
-  std::chrono::steady_clock::time_point opened() const { return opened_; }
+  // The client has shown credentials, so the connection is never evicted.
+  void Trust() { unlink(); }
+  bool is_stranger() const { return is_linked(); }
+  // Closes the connection, and gives its slot back at once.
+  void Evict();
+  const ConnectionLimiter* limiter() const { return limiter_; }
   // Closes the connection at that time, unless the deadline is changed before.
   void SetDeadline(std::chrono::milliseconds from_now) {
     deadline_ = std::chrono::steady_clock::now() + (refused() ? std::min(from_now, kRefusalTime) : from_now);
@@ -131,6 +136,7 @@ class Connection {
   std::chrono::milliseconds last_request_timeout_;
   BodyBudget* transfer_memory_;
   ConnectionLimiter* limiter_;
+  Strangers* strangers_;
   ConnectionLimiter::Slot slot_ = ConnectionLimiter::Slot::kServed;
   ClientRegister* register_;
   std::array<std::optional<ClientRegister::Client>, kLacks.size()> registered_;  // By Lack.
@@ -139,8 +145,6 @@ class Connection {
   std::shared_ptr<const HttpLogin> http_login_;
   bool idle_ = false;
   bool ending_ = false;
-  bool is_stranger_ = true;
-  std::chrono::steady_clock::time_point opened_ = std::chrono::steady_clock::now();
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
 };
 

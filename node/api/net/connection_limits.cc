@@ -19,8 +19,8 @@ bool TryAdd(std::atomic<size_t>* taken, size_t more, size_t max) {
   return false;
 }
 
-bool HasMoreThanEighths(const ConnectionPool* pool, size_t eighths) {
-  return pool != nullptr && pool->bytes.load(std::memory_order_relaxed) * 8 > pool->bytes_max * eighths;
+bool IsNearlyFull(const ConnectionPool* pool) {
+  return pool != nullptr && pool->bytes.load(std::memory_order_relaxed) * 8 > pool->bytes_max * 7;
 }
 
 uint64_t FreeOf(uint64_t limit, uint64_t others) { return limit - std::min(limit, others); }
@@ -59,10 +59,10 @@ ConnectionLimiter::Slot ConnectionLimiter::TakeRefused(std::string_view to_raise
 
 ConnectionLimiter::Slot ConnectionLimiter::Take(int descriptor) {
   const int end = descriptor_end_.load(std::memory_order_relaxed);
-  if (descriptor >= end || !TakeServed()) return TakeRefused(HasMoreThanEighths(pool_, 7) ? kMemoryBudget : kOpenFiles);
+  if (descriptor >= end || !TakeServed()) return TakeRefused(IsNearlyFull(pool_) ? kMemoryBudget : kOpenFiles);
   // Logs a recovery only when well below the limit, since near it the state changes with each connection.
   const size_t max = ServedMax();
-  const bool recovered = open() <= max - max / 8 && descriptor < end - end / 8 && !HasMoreThanEighths(pool_, 7);
+  const bool recovered = open() <= max - max / 8 && descriptor < end - end / 8 && !IsNearlyFull(pool_);
   if (recovered && full_.load(std::memory_order_relaxed) && full_.exchange(false)) {
     log_.Info("connections_served_again api={}", api_);
   }
@@ -85,8 +85,12 @@ void ConnectionLimiter::Return(Slot slot) {
   pool_->bytes.fetch_sub(pool_->bytes_of_a_connection + of_tls, std::memory_order_relaxed);
 }
 
-bool ConnectionLimiter::IsNearlyFull() const {
-  return open() >= served_max_.load(std::memory_order_relaxed) / 4 * 3 || HasMoreThanEighths(pool_, 6);
+ConnectionLimiter::Shortage ConnectionLimiter::ShortageFor(Need need) const {
+  if (need == Need::kConnection && open() >= served_max_.load(std::memory_order_relaxed))
+    return Shortage::kSlotsOfThisApi;
+  if (pool_ == nullptr) return Shortage::kNone;
+  const size_t more = need == Need::kTls ? pool_->bytes_of_tls : pool_->bytes_of_a_connection;
+  return pool_->bytes.load(std::memory_order_relaxed) + more > pool_->bytes_max ? Shortage::kPool : Shortage::kNone;
 }
 
 void ConnectionLimiter::Bound(ConnectionBounds bounds) {

@@ -44,6 +44,9 @@ class ConnectionLimiter {
     kNone,     // Close at once: too many connections wait for an error response.
   };
 
+  enum class Need { kConnection, kTls };
+  enum class Shortage { kNone, kSlotsOfThisApi, kPool };
+
   // `pool` outlives this; nullptr: only the bounds apply.
   ConnectionLimiter(std::string api, ConnectionBounds bounds, Logger log, ConnectionPool* pool = nullptr);
 
@@ -55,8 +58,8 @@ class ConnectionLimiter {
   const std::string& api() const { return api_; }
   // The number of served connections.
   size_t open() const { return served_.load(std::memory_order_relaxed); }
-  // Three quarters of the slots or of the pool are taken.
-  bool IsNearlyFull() const;
+  // What Take or AddTls would lack now.
+  Shortage ShortageFor(Need need) const;
 
   // Changes the limits.
   void Bound(ConnectionBounds bounds);

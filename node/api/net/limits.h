@@ -10,12 +10,7 @@ class BodyBudget;
 class ClientRegister;
 class ConnectionLimiter;
 
-// What happens near the limit of connections to those whose client has shown no credentials.
-enum class Strangers : uint8_t {
-  kKept,
-  kEvictedAfterAWhile,  // Works across APIs and shards, which share their memory.
-  kEvictedByNewcomers,  // At once, beginning with the oldest.
-};
+class Strangers;
 
 struct ApiLimits {
   size_t object_bytes_max = 50u << 20;
@@ -31,7 +26,8 @@ struct ApiLimits {
   BodyBudget* redis_key_memory = nullptr;    // For the keys of Redis commands that have many.
   // Outlives the servers. nullptr: the port demands all that it offers, so no client lacks anything.
   ClientRegister* client_register = nullptr;
-  Strangers strangers = Strangers::kKept;
+  // Outlives the servers, and needs `connections`. nullptr: the port needs no credentials.
+  Strangers* strangers = nullptr;
   // Maximum time between two requests.
   std::chrono::milliseconds idle_timeout{std::chrono::minutes(10)};
   // Maximum time to receive a whole request, and to send a whole response, or each part of one that is sent in parts.

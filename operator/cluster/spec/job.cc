@@ -143,6 +143,9 @@ Job ParseJob(const kube::Object& object) {
     const bool is_named = kube::Find(object, field) != nullptr || kube::Find(as_written, field) != nullptr;
     if (is_named && StringAt(object, field).empty()) job.empty_name = field;
   }
+  // An empty string is the default here.
+  if (const kube::json::value* backup = kube::Find(as_written, "spec.backup"); backup != nullptr && backup->is_null())
+    job.empty_name = "spec.backup";
   job.state = StringAt(object, "status.state");
   job.node = StringAt(object, "status.node");
   job.attempts = static_cast<int>(kube::IntAt(object, "status.attempts"));

@@ -87,9 +87,9 @@ TEST(Sizing, TheVclockCacheGrowsWithTheMemoryWithinBounds) {
 TEST(Sizing, UsesTheGivenSizeOfTheVclockCache) {
   NodeConfig config = WithMemory(uint64_t{4} << 30);
   config.service.vclock_cache_entries = 1000;
-  EXPECT_EQ(Sizing(config, {}).service.vclock_cache_entries, 1000u);
+  EXPECT_EQ(Sizing(config).service.vclock_cache_entries, 1000u);
   config.service.vclock_cache_entries = 0;
-  EXPECT_EQ(Sizing(config, {}).service.vclock_cache_entries, 0u);
+  EXPECT_EQ(Sizing(config).service.vclock_cache_entries, 0u);
 }
 
 TEST(Sizing, TheDefaultPodTakesObjectsOfTheDefaultSize) {

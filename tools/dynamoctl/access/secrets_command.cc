@@ -121,7 +121,7 @@ Status CreateSecrets(const Settings& settings, const SecretsArguments& arguments
     std::error_code error;
     return !fs::exists(folder / name, error);
   };
-  const bool issues = !arguments.hosts.empty() || lacks("tls.crt");
+  const bool issues = !arguments.hosts.empty() || lacks("tls.crt") || lacks("tls.key");
   const bool has_new_token = lacks(secrets_folder::kAdminToken);
   const bool has_new_users = lacks(secrets_folder::kUsers);
   if (Status issued = issues ? IssueCertificate(folder, *authority, *hosts, now) : Status(); !issued) return issued;
@@ -141,8 +141,9 @@ Status CreateSecrets(const Settings& settings, const SecretsArguments& arguments
   }
   if (issues) out << fmt::format("The certificate is for {}, and for no other host.\n", fmt::join(*hosts, ", "));
   if (issues && arguments.hosts.empty()) out << "For clients on other hosts, repeat the command with --hosts.\n";
-  out << "Copy the folder to each server, and give it to the nodes and to dynamoctl as --secrets.\n"
-      << "Applications need only " << login << ", which has their login and ca.crt.\n";
+  out << "Copy the folder to each server, and give it to the nodes and to dynamoctl as --secrets.\n";
+  if (!lacks(secrets_folder::kFirstUser))
+    out << "Applications need only " << login << ", which has their login and ca.crt.\n";
   return {};
 }
 

@@ -270,6 +270,9 @@ TEST_F(JobTest, RestoreWithAnEmptyNameRestoresNothing) {
   const Object applied{
       {"kubectl.kubernetes.io/last-applied-configuration", R"({"spec": {"type": "t", "bucket": null}})"}};
   EXPECT_EQ(ParseJob({{"metadata", {{"annotations", applied}}}, {"spec", {{"type", "t"}}}}).empty_name, "spec.bucket");
+  const Object without_id{{"kubectl.kubernetes.io/last-applied-configuration", R"({"spec": {"backup": null}})"}};
+  EXPECT_EQ(ParseJob({{"metadata", {{"annotations", without_id}}}, {"spec", {{"backup", ""}}}}).empty_name,
+            "spec.backup");
 }
 
 TEST_F(JobTest, RestoreIsReadyOnlyForTheDataThatItHasRunOn) {
