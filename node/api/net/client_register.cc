@@ -1,6 +1,7 @@
 #include "node/api/net/client_register.h"
 
 #include <algorithm>
+#include <tuple>
 #include <vector>
 
 namespace dynamo {
@@ -42,7 +43,7 @@ std::vector<admin::UnsecuredClients::Client> ClientRegister::LatestOf(const Clie
     const uint64_t absent_ms = visits.open > 0 ? 0 : MillisecondsBetween(visits.last_ended, now);
     latest.push_back({client.first, client.second, absent_ms});
   }
-  std::ranges::stable_sort(latest, {}, &admin::UnsecuredClients::Client::absent_ms);
+  std::ranges::sort(latest, {}, [](const auto& each) { return std::tie(each.absent_ms, each.address, each.api); });
   latest.resize(std::min(latest.size(), kReportedMax));
   return latest;
 }
