@@ -39,8 +39,7 @@ Status UseUser(const fs::path& name_file, const fs::path& password_file, admin::
 Status UseLogin(const fs::path& folder, Settings* settings) {
   if (MayExist(folder / secrets_folder::kAuthority)) UseAuthority(folder / secrets_folder::kAuthority, &settings->http);
   if (!settings->http.with.user.empty()) return {};
-  const Status read =
-      UseUser(folder / secrets_folder::kUserName, folder / secrets_folder::kPassword, &settings->http.with);
+  Status read = UseUser(folder / secrets_folder::kUserName, folder / secrets_folder::kPassword, &settings->http.with);
   if (!read) return read;
   return UseUser(folder / secrets_folder::kAccessKeyId, folder / secrets_folder::kAccessKeySecret,
                  &settings->access_key);
