@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import os
 import pathlib
@@ -14,7 +15,7 @@ import unittest
 
 PLUGIN = pathlib.Path(__file__).resolve().parents[2] / "tools" / "kubectl-dynamo"
 KUBECTL = f"""#!{sys.executable}
-import json, os, sys
+import base64, json, os, sys
 arguments = sys.argv[1:]
 with open("calls", "a") as calls:
     print(json.dumps(arguments), file=calls)
@@ -28,6 +29,8 @@ elif "pods" in arguments:
     print(os.environ["PODS"])
 elif "dyn" in arguments and "name" in arguments:
     print("dynamocluster.dynamo.internal/demo\\ndynamocluster.dynamo.internal/shop")
+elif arguments[:2] == ["get", "secret"]:
+    print(base64.b64encode(arguments[-1].rpartition(".")[2].rstrip("}}").encode()).decode(), end="")
 elif "--stdin" in arguments:
     print("read " + sys.stdin.read())
 elif "dmeo" in arguments:
@@ -82,6 +85,11 @@ class Plugin(unittest.TestCase):
         self.assertEqual(self.calls("console", "demo", "9000")[-1][-1], "9000:8091")
         self.assertIn("http://127.0.0.1:9000/console", self.run_plugin("console", "demo", "9000").stdout)
         self.assert_refused("not a valid port", "console", "demo", "nine")
+
+    def test_signs_in_to_the_console_if_it_may_read_the_secrets(self):
+        token, login = (base64.b64encode(text).decode() for text in (b"token", b"username:password"))
+        self.assertIn(f"/console#sign-in={token},{login}\n", self.run_plugin("console", "demo").stdout)
+        self.assertIn("/console\n", self.run_plugin("console", "demo", denied="secret").stdout)
 
     def test_has_no_log_of_a_cluster_that_does_not_exist(self):
         self.assert_refused("dmeo not found", "logs", "dmeo")
