@@ -20,7 +20,10 @@ class ScriptedNode {
     server.new_task_queue = [threads] { return new httplib::ThreadPool(threads); };
     // It sends headers and bodies separately, and a body would wait 40 ms for the acknowledgement of the headers.
     server.set_tcp_nodelay(true);
+    server.set_socket_options([this](socket_t socket) { listener_ = socket; });
     port_ = server.bind_to_any_port("127.0.0.1");
+    // The library's backlog is five, so a client that opens many connections at once would time out.
+    ::listen(listener_, SOMAXCONN);
     thread_ = std::thread([this] { server.listen_after_bind(); });
     while (!server.is_running()) std::this_thread::yield();
   }
@@ -33,6 +36,7 @@ class ScriptedNode {
   httplib::Server server;
 
  private:
+  socket_t listener_ = -1;
   int port_ = 0;
   std::thread thread_;
 };
