@@ -17,7 +17,7 @@ from typing import Any
 
 from harness.dynamodb_client import WITH_DYNAMODB, Json, TableClient, attribute_definitions, key_schema
 from harness.dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, signing_client, user
-from harness.nodes import ADMIN_PORT, HTTP_PORT, PB_PORT, WITH_REDIS, Cluster, wait_until
+from harness.nodes import ADMIN_PORT, ADMIN_TOKEN, HTTP_PORT, PB_PORT, WITH_REDIS, Cluster, wait_until
 from harness.redis_server import Client, serve_redis
 
 ADDRESSES = [f"127.0.73.{number}" for number in range(1, 4)]
@@ -26,6 +26,8 @@ REDIS_ADDRESS = "127.0.73.9"
 
 def send(port: int, method: str, path: str, body: str | None = None, **headers: str) -> tuple[int, str]:
     connection = http.client.HTTPConnection(ADDRESSES[0], port, timeout=60)
+    if port == ADMIN_PORT:
+        headers["Admin_Authorization"] = f"Bearer {ADMIN_TOKEN}"
     connection.request(method, path, body, {name.replace("_", "-"): value for name, value in headers.items()})
     response = connection.getresponse()
     return response.status, response.read().decode()

@@ -28,6 +28,7 @@ def require_signatures(cluster: Cluster, *others: Json) -> None:
     users.write_text(json.dumps({"users": [user("app", "read", "write", "manage", "replicate"), *others]}))
     for node in cluster.nodes:
         node.options += ["--auth-users-file", str(users), "--auth-allow-plaintext", "true"]
+    cluster.use_admin_token()
     cluster.restart(cluster.nodes)
 
 

@@ -19,6 +19,7 @@ HTTP_PORT, PB_PORT, REDIS_PORT, PEER_PORT, ADMIN_PORT = 8098, 8087, 6379, 8099, 
 # On all nodes before a client starts, so that each listing must have them.
 READY = ["siblings/compat/ready {é}", "default/compat/ready {é}"]
 WITH_REDIS = ("--redis-port", str(REDIS_PORT))
+ADMIN_TOKEN = "the-token-of-all-test-clusters"
 # The options of the bucket type "redis".
 ORDINARY, CONSISTENT = ("--policy", "siblings", "--durability", "interval"), ("--policy", "consistent")
 AnyCluster = TypeVar("AnyCluster", bound="Cluster")
@@ -112,6 +113,7 @@ class Cluster:
     ) -> None:
         self._redis_type = redis_type
         self._binaries = binaries
+        self._token_option: list[str] = []
         self.ring_options = ["--partitions", str(partitions)]
         self._options = ["--seeds", ",".join(f"{seed}:{PEER_PORT}" for seed in addresses), *options]
         self._directory = pathlib.Path(tempfile.mkdtemp(prefix="dynamo-compat-"))
@@ -135,13 +137,20 @@ class Cluster:
             node.start()
         wait_until(lambda: all(node.is_ready() for node in nodes))
 
+    def use_admin_token(self) -> None:
+        """The nodes demand ADMIN_TOKEN after their next start, and `ctl` sends it."""
+        (token := self._directory / "admin-token").write_text(ADMIN_TOKEN)
+        self._token_option = ["--admin-token-file", str(token)]
+        for node in self.nodes:
+            node.options += self._token_option
+
     def processor_seconds(self) -> float:
         """Of all nodes, since their starts."""
         fields = [pathlib.Path(f"/proc/{node.pid}/stat").read_text().rpartition(") ")[2].split() for node in self.nodes]
         return sum(int(each[11]) + int(each[12]) for each in fields) / os.sysconf("SC_CLK_TCK")
 
     def ctl(self, *arguments: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([self._binaries / "dynamoctl", *arguments], capture_output=True, text=True)
+        return subprocess.run([self._binaries / "dynamoctl", *arguments, *self._token_option], capture_output=True, text=True)
 
     def administer(self, *arguments: str) -> str:
         """Runs a command of dynamoctl at the first node, and returns what it printed."""
