@@ -36,9 +36,26 @@ class UsersClusterTest : public ::testing::Test {
     Write(UserWith("riak_kv.get"));
   }
   void Write(const std::string& text) { std::ofstream(users_file_, std::ios::trunc) << text; }
-  std::vector<std::string> Arguments() {
-    return {"--tls-client",      "optional",  "--tls-client-folder",      directory_.path() + "/client",
-            "--auth-users-file", users_file_, "--tls-reload-interval-ms", "100"};
+  // Users close the admin port, so the nodes get them after the cluster is created.
+  void CreateWithUsers(RealCluster* cluster) {
+    cluster->Create();
+    const std::string token = directory_.path() + "/token";
+    std::ofstream(token) << "right\n";
+    for (size_t i = 0; i < cluster->size(); ++i) {
+      NodeProcess& node = cluster->node(i);
+      std::vector<std::string> arguments = node.arguments();
+      arguments.insert(arguments.end(),
+                       {"--tls-client", "optional", "--tls-client-folder", directory_.path() + "/client"});
+      arguments.insert(arguments.end(), {"--auth-users-file", users_file_, "--tls-reload-interval-ms", "100"});
+      arguments.insert(arguments.end(), {"--admin-token-file", token});
+      EXPECT_EQ(node.Terminate(), 0);
+      node.set_arguments(std::move(arguments));
+      node.Start();
+      EXPECT_TRUE(Eventually(seconds(30), [&node] {
+        const auto answer = httplib::Client("http://" + node.admin()).Get("/readyz");
+        return answer && answer->status == 200;
+      }));
+    }
   }
   // The HTTP status of a write; 0: no response.
   int Put(const std::string& url, const std::string& password, std::string* body = nullptr) {
@@ -57,8 +74,8 @@ class UsersClusterTest : public ::testing::Test {
 };
 
 TEST_F(UsersClusterTest, ReloadsUsersOnEveryNodeUnlessTheFileIsInvalid) {
-  RealCluster cluster(26, 3, Arguments());
-  cluster.Create();
+  RealCluster cluster(26, 3);
+  CreateWithUsers(&cluster);
   const std::string https = "https://" + cluster.node(0).http();
   EXPECT_EQ(Put("http://" + cluster.node(0).http(), "sesame"), 426);
   EXPECT_EQ(Put(https, ""), 401);
@@ -83,12 +100,14 @@ TEST_F(UsersClusterTest, ReloadsUsersOnEveryNodeUnlessTheFileIsInvalid) {
 
 TEST_F(UsersClusterTest, AdminPortTakesPasswordsWithoutTlsOverLoopback) {
   Write(UserWith("riak_kv.put"));
-  RealCluster cluster(26, 3, Arguments());
-  cluster.Create();
+  RealCluster cluster(26, 3);
+  CreateWithUsers(&cluster);
   const auto put_as = [&cluster](const std::string& login) {
-    const auto answer = httplib::Client("http://" + cluster.node(0).admin())
-                            .Put("/client/buckets/b/keys/k", {{"Client-Authorization", "Basic " + Base64Encode(login)}},
-                                 "v", "text/plain");
+    const auto answer =
+        httplib::Client("http://" + cluster.node(0).admin())
+            .Put("/client/buckets/b/keys/k",
+                 {{"Authorization", "Bearer right"}, {"Client-Authorization", "Basic " + Base64Encode(login)}}, "v",
+                 "text/plain");
     return answer ? answer->status : 0;
   };
   EXPECT_EQ(put_as("app:wrong"), 401);
@@ -111,8 +130,8 @@ TEST_F(UsersClusterTest, AdminPortAsksForTheTokenBeforeItReadsABody) {
 
 TEST_F(UsersClusterTest, ServesWhileItReadsTheFile) {
   Write(UserWith("riak_kv.put"));
-  RealCluster cluster(26, 1, Arguments());
-  cluster.Create();
+  RealCluster cluster(26, 1);
+  CreateWithUsers(&cluster);
   const std::string next = users_file_ + ".next";
   ASSERT_EQ(mkfifo(next.c_str(), 0600), 0);
   std::filesystem::rename(next, users_file_);
