@@ -8,6 +8,17 @@
 #include "node/service/membership/removal_proof.h"
 
 namespace dynamo {
+namespace {
+
+// Whether the member that has replied has the entry of this node as it is. To wait for equal tables would take long in
+// a large cluster, because each node that leaves its first incarnation makes them differ again.
+bool HasEntryOfSelf(const peer::GossipReply& reply, const MemberTable& table) {
+  if (reply.table_hash() == ToBytes(table.hash())) return true;
+  const auto theirs = DecodeFingerprints(reply.fingerprints());
+  return theirs && std::ranges::count(table.Compare(*theirs).differ, table.self().id) == 0;
+}
+
+}  // namespace
 
 Bytes EncodeCluster(const ClusterId& cluster) { return cluster ? ToBytes(cluster.value) : Bytes(); }
 
@@ -132,8 +143,7 @@ Async<std::optional<peer::Request>> Gossip::OnReply(peer::GossipReply reply, Tim
     OnRemovalNotice(from, {reply.generation(), reply.epoch()}, reply.removal_proof());
     co_return std::nullopt;
   }
-  const bool agrees =
-      context_->topology && context_->IsMember(from) && reply.table_hash() == ToBytes(context_->table.hash());
+  const bool agrees = context_->topology && context_->IsMember(from) && HasEntryOfSelf(reply, context_->table);
   if (agrees && context_->table.LeaveFirstIncarnation()) updates_->Spread(context_->table.self());
   OnReplyUpdates(from, reply.members());
   probes_->OnHeardFrom(from);
