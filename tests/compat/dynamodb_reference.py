@@ -634,6 +634,7 @@ class Settings(OnNode):
 
     def test_no_origin_is_allowed_by_default(self) -> None:
         self.assertEqual(allowed_origins("https://a.example"), [None] * 3)
+        self.assertFalse(is_served("https://a.example"))
 
 
 SIGNED_HEADERS = "authorization,content-type,x-amz-date,x-amz-target,x-amz-user-agent"
@@ -653,8 +654,12 @@ def from_page(method: str, origin: str | None, operation: str = "") -> http.clie
 def allowed_origins(origin: str | None) -> list[str | None]:
     """The header Access-Control-Allow-Origin of a preflight, of a result and of an error."""
     responses = [from_page("OPTIONS", origin), from_page("POST", origin, "ListTables"), from_page("POST", origin, "GetItem")]
-    assert [response.status for response in responses[1:]] == [200, 400]
+    assert responses[2].status == 400
     return [response.getheader("Access-Control-Allow-Origin") for response in responses]
+
+
+def is_served(origin: str | None) -> bool:
+    return from_page("POST", origin, "ListTables").status == 200
 
 
 class WithOptions(OnNode):
@@ -683,8 +688,10 @@ class WithOptions(OnNode):
     def test_only_the_listed_origins_are_allowed(self) -> None:
         for origin in ("https://a.example", "https://b.example"):
             self.assertEqual(allowed_origins(origin), [origin] * 3)
+            self.assertTrue(is_served(origin))
         for other in (None, "null", "https://c.example", "http://a.example", "https://a.example:8443", "https://a.example.org", "https://a.ex"):
             self.assertEqual(allowed_origins(other), [None] * 3, other)
+            self.assertEqual(is_served(other), other is None, other)
 
     def test_a_preflight_allows_what_an_sdk_sends(self) -> None:
         response = from_page("OPTIONS", "https://a.example")
