@@ -242,7 +242,7 @@ TEST(DiskFaults, TwoFullDisksDoNotConfirmEachOthersOldCopy) {
 // Three nodes with one Redis key.
 class RedisKeyOnDisks : public TestCluster {
  public:
-  explicit RedisKeyOnDisks(const SimClusterConfig& config = {}) : TestCluster(config) {
+  explicit RedisKeyOnDisks(const SimClusterConfig& config = {}, uint64_t seed = 42) : TestCluster(config, seed) {
     Must(CreateType(this, {"redis", {.policy = ConflictPolicy::kSiblings, .n_val = 3}}));
   }
 
@@ -296,10 +296,10 @@ TEST(DiskFaults, AnyNodeDeletesAKeyThatOnlyOneOfThreeFullDisksHas) {
 }
 
 // How often a one-time token is given when a client of each node asks for it.
-ptrdiff_t TokensGiven(size_t full_disks, std::string_view bug) {
+ptrdiff_t TokensGiven(size_t full_disks, std::string_view bug, uint64_t seed) {
   SimClusterConfig config;
   config.planted = bug;
-  RedisKeyOnDisks cluster(config);
+  RedisKeyOnDisks cluster(config, seed);
   Must(cluster.Run(0, {"set", "", "token"}));
   cluster.FillFirst(full_disks);
   const std::array answers{cluster.Begin(cluster.Send(0, {"getdel", ""})),
@@ -311,8 +311,13 @@ ptrdiff_t TokensGiven(size_t full_disks, std::string_view bug) {
 }
 
 TEST(DiskFaults, OneOwnerRunsCommandsHoweverManyDisksAreFull) {
-  for (size_t full = 1; full <= 3; ++full) EXPECT_EQ(TokensGiven(full, kNoBug), 1) << full << " full";
-  EXPECT_EQ(TokensGiven(1, "redis-full-disk-runs-commands"), 2);
+  // Whether two owners overlap depends on the delays of the messages.
+  std::vector<ptrdiff_t> with_bug;
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    for (size_t full = 1; full <= 3; ++full) EXPECT_EQ(TokensGiven(full, kNoBug, seed), 1) << full << " full";
+    with_bug.push_back(TokensGiven(1, "redis-full-disk-runs-commands", seed));
+  }
+  EXPECT_THAT(with_bug, ::testing::Contains(2));
 }
 
 TEST(DiskFaults, CommandChangesNothingIfTooFewDisksHaveSpace) {
