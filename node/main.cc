@@ -27,7 +27,8 @@ namespace {
 
 using namespace dynamo;
 
-constexpr int kExitRefused = 2;  // The node could not start; nothing was changed.
+constexpr int kExitRefused = 2;          // The node could not start; nothing was changed.
+constexpr int kRestartSignal = SIGUSR1;  // From a shard to the main thread.
 
 std::optional<std::string> Environment(const std::string& name) {
   const char* value = std::getenv(name.c_str());
@@ -53,11 +54,37 @@ int Refuse(const Error& error) {
   return kExitRefused;
 }
 
+// Returns when a signal has stopped the node.
+Status RunNode(const NodeConfig& config, const Logger& log, const sigset_t& stop, const sigset_t& awaited) {
+  const std::string service_manager = Environment("NOTIFY_SOCKET").value_or("");
+  for (;;) {
+    const auto node = Node::Start(config, log, [] { kill(getpid(), kRestartSignal); });
+    if (!node) return Fail(node.error());
+    NotifyServiceManager(service_manager, "READY=1");
+    int signal = 0;
+    sigwait(&awaited, &signal);
+    if (signal == kRestartSignal) {
+      log.Info("node_restarting name={}", config.name);
+      (*node)->Drain();
+      continue;
+    }
+    log.Info("node_stopping signal={}", signal);
+    NotifyServiceManager(service_manager, "STOPPING=1");
+    // A second signal ends the process at once.
+    pthread_sigmask(SIG_UNBLOCK, &stop, nullptr);
+    (*node)->Drain();
+    return {};
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   umask(S_IRWXG | S_IRWXO);  // Only this user may read the stored data.
   const sigset_t stop = HoldStopSignals();
+  sigset_t awaited = stop;
+  sigaddset(&awaited, kRestartSignal);
+  pthread_sigmask(SIG_BLOCK, &awaited, nullptr);
   auto loaded = LoadConfig({{argv + 1, argv + argc},
                             Environment,
                             [](const std::string& path) { return ReadSmallFile(path); },
@@ -81,19 +108,7 @@ int main(int argc, char** argv) {
   }
   if (loaded->config.redis_cluster && loaded->config.redis_port == 0)
     log.Warn("setting_unused setting=redis-cluster doing=\"ignored; set redis-port as well\"");
-  auto node = Node::Start(std::move(loaded->config), log);
-  if (!node) return Refuse(node.error());
-  const std::string service_manager = Environment("NOTIFY_SOCKET").value_or("");
-  NotifyServiceManager(service_manager, "READY=1");
-
-  int signal = 0;
-  sigwait(&stop, &signal);
-  log.Info("node_stopping signal={}", signal);
-  NotifyServiceManager(service_manager, "STOPPING=1");
-  // A second signal ends the process at once.
-  pthread_sigmask(SIG_UNBLOCK, &stop, nullptr);
-  (*node)->Drain();
-  node->reset();
+  if (const Status ran = RunNode(loaded->config, log, stop, awaited); !ran) return Refuse(ran.error());
 #ifdef DYNAMO_REPORTS_AT_EXIT
   return 0;  // Exit handlers check for leaks, or write a profile.
 #endif

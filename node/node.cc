@@ -25,6 +25,7 @@ namespace {
 
 constexpr auto kPeerCloseTimeout = std::chrono::seconds(1);  // For peers to close their connections.
 constexpr auto kMembersUpTimeout = std::chrono::seconds(1);  // For gossip to find most members up.
+constexpr auto kVolumeCheckTimeout = std::chrono::milliseconds(1500);
 
 admin::Disk DiskOf(const StoreSpace& space) {
   return {space.capacity_bytes, space.free_bytes, space.reserve_bytes, space.data_bytes, space.read_only};
@@ -110,7 +111,7 @@ Checkup::Setup SetupOf(const NodeConfig& config, const Sizing& sizing) {
 
 }  // namespace
 
-Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
+Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log, std::function<void()> restart) {
   std::unique_ptr<Node> node(new Node(std::move(config), std::move(log)));
   if (Status opened = node->OpenSecurity(); !opened) return Fail(std::move(opened.error()));
   if (Status listening = node->Listen(); !listening) return Fail(std::move(listening.error()));
@@ -123,9 +124,11 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log) {
   if (Status opened = node->OpenStore(); !opened) return Fail(std::move(opened.error()));
 
   node->MakeService();
+  node->service_->OnRestartWanted(std::move(restart));
   if (Status started = node->StartService(); !started) return Fail(std::move(started.error()));
   node->AcceptPeers();
   node->AwaitMembers();
+  node->AwaitVolumeCheck();
   node->AcceptClients();
   const Ports ports = node->ports();
   node->log_.Info("node_started name={} version={} shards={} address={} http={} pb={} peer={} admin={}",
@@ -410,6 +413,16 @@ void Node::AwaitMembers() {
     });
   });
   most_are_up->get_future().wait_for(kMembersUpTimeout);
+}
+
+// Until then the node would refuse its first clients. A node that has reached no member need not wait.
+void Node::AwaitVolumeCheck() {
+  auto checked = std::make_shared<std::promise<void>>();
+  shards_.front()->loop().Call([this, checked] {
+    if (service_->view()->up.size() == 1) return checked->set_value();
+    service_->OnVolumeChecked([checked] { checked->set_value(); });
+  });
+  checked->get_future().wait_for(kVolumeCheckTimeout);
 }
 
 // Several clients of Redis Cluster read a new map only if a node refuses their connection.

@@ -37,7 +37,8 @@ class Node {
  public:
   // Returns once the node answers requests. It binds the ports before it opens the data
   // directory, so that a node whose ports are in use changes nothing on disk.
-  static Result<std::unique_ptr<Node>> Start(NodeConfig config, Logger log);
+  // `restart` is called on another thread if the node has to be destroyed and started again.
+  static Result<std::unique_ptr<Node>> Start(NodeConfig config, Logger log, std::function<void()> restart = [] {});
 
   // Accepts no new clients, finishes the requests of clients and peers that are in progress, and
   // returns when all client connections have ended, or after drain-timeout-ms. Peers are told to
@@ -71,6 +72,7 @@ class Node {
   void SetCachesShrunk(bool shrunk);
   void AcceptPeers();
   void AwaitMembers();
+  void AwaitVolumeCheck();
   void AcceptClients();
   Listener::Deliver UntilRemoved(Listener* listener, Listener::Deliver deliver);
   // Calls `begin` on every shard thread and waits until each shard has called `done`. False: the

@@ -14,7 +14,7 @@ struct Identity {
   std::string node_id;
   std::string cluster_id;  // Empty until a cluster is created.
   uint64_t boot_number = 0;
-  // "empty", "normal", "starting", "leaving", "removed", "rolled back", "storage failed" or "wrong clock".
+  // "empty", "normal", "starting", "leaving", "removed", "rolled back", "damaged", "storage failed" or "wrong clock".
   std::string state;
   bool empty_volume = true;
   std::vector<std::string> unreached = {};  // Names of the members that other nodes reach, but this node does not.
@@ -87,10 +87,11 @@ struct Topology {
     uint32_t n_val = 3;
     uint32_t n_next = 0;                       // The new N during a change; 0: no change.
     std::optional<std::string> datatype = {};  // "counter", "set" or "gset"; none: the type holds objects.
+    uint32_t n_wanted = 0;                     // The N to which it grows as members join; 0: it has its N.
 
     void Visit(auto& v) {
       v("name", name), v("policy", policy), v("durability", durability), v("nVal", n_val);
-      v("nNext", n_next), v("datatype", datatype);
+      v("nNext", n_next), v("nWanted", n_wanted), v("datatype", datatype);
     }
   };
   std::vector<Type> types;
@@ -328,7 +329,7 @@ struct MemberOperation {
   }
 };
 
-// PUT /operations/{id}: {"type": "force-topology", ...} and {"type": "accept-loss", ...}
+// PUT /operations/{id}: {"type": "force-topology", ...}, and likewise "accept-loss" and "accept-volume"
 struct LossOperation {
   std::string cluster_id;            // Must match the cluster.
   std::vector<std::string> nodes;    // Nodes whose disks are permanently lost, by id or name.
@@ -466,6 +467,7 @@ struct Backup {
   uint64_t kept = 0, younger = 0;  // Objects that a restore left as they are; younger: written since it began.
   uint64_t expired = 0;            // Keys of Redis that a restore left out, since their time to live has ended.
   std::vector<std::string> gaps;   // What may be missing, or is damaged.
+  std::vector<std::string> notes;  // What a restore has switched off or on in the tables.
   // Ids of backups. Those in use were not deleted, because they are being restored or verified.
   std::vector<std::string> deleted, in_use;
   bool dry_run = false;  // A restore that only counts.
@@ -474,7 +476,7 @@ struct Backup {
   void Visit(auto& v) {
     v("id", id), v("type", type), v("state", state), v("error", error), v("url", url), v("backup", backup);
     v("parts", parts), v("partsDone", parts_done), v("objects", objects), v("bytes", bytes);
-    v("bytesWritten", bytes_written), v("kept", kept), v("younger", younger), v("gaps", gaps);
+    v("bytesWritten", bytes_written), v("kept", kept), v("younger", younger), v("gaps", gaps), v("notes", notes);
     v("deleted", deleted), v("inUse", in_use), v("expired", expired), v("dryRun", dry_run), v("cutMs", cut_ms);
   }
 };

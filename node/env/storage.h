@@ -108,9 +108,13 @@ class Storage : public StorageScanner {
   // returns if the sync fails: the process stops.
   virtual Async<Status> Sync(WriteSequence sequence) = 0;
 
-  // From now on, and for good, the store does not open again if its log has lost writes that were synced. Otherwise a
-  // start drops all that follows the damage.
-  virtual Async<Status> WatchLog() = 0;
+  // Positions in the log of the whole store, which count on across starts. The next start finds at least the synced
+  // one, unless the volume loses writes. The synced one moves only with a call of Sync on some shard.
+  virtual uint64_t position_at_start() const = 0;
+  virtual uint64_t synced_position() const = 0;
+
+  // The next start finds a store that has nothing but these records of ColumnFamily::kMeta.
+  virtual Async<Status> EraseAtNextStart(std::vector<KeyValue> kept) = 0;
 
   virtual std::unique_ptr<BulkWrite> NewBulkWrite() = 0;
 

@@ -1,4 +1,4 @@
-// What a store leaves if it has dropped damaged tables while it was opened.
+// What a store leaves if it has dropped damaged tables, or a part of its log, while it was opened.
 #pragma once
 
 #include <string>
@@ -8,6 +8,9 @@ namespace dynamo {
 
 // In ColumnFamily::kMeta: column families may no longer agree. LoadIdentity deletes it.
 inline constexpr const char* kTablesDroppedKey = "tables_dropped";
+
+// In ColumnFamily::kMeta: the volume lacks writes that were synced. The store sets it if its log has lost some.
+inline constexpr const char* kRolledBackKey = "rolled_back";
 
 // In ColumnFamily::kElements, which has several records for one ring position, the first one of each position of which
 // a record may be lost is deleted. So a set that lacks elements is known by a single read.

@@ -12,6 +12,7 @@
 #include "node/service/journal/journal_recovery.h"
 #include "node/service/membership/membership.h"
 #include "node/service/membership/node_identity.h"
+#include "node/service/membership/volume_check.h"
 #include "node/service/quorum/bucket_table.h"
 #include "node/service/recovery/log_keeper.h"
 #include "node/service/recovery/recovery.h"
@@ -19,6 +20,7 @@
 #include "node/service/shard/shard.h"
 #include "node/service/sites/site_server.h"
 #include "node/service/topology/topology_consensus.h"
+#include "node/service/topology/volume_rebuild.h"
 #include "node/service/transfer/decommission.h"
 #include "node/service/transfer/ownership_changes.h"
 #include "node/service/values/redis/slot_owners.h"
@@ -83,9 +85,9 @@ struct NodeService::State {
   static Async<Status> CatchUp(State* state, ShardIndex from);
   static Async<Status> CatchUpHere(State* state);
   Async<Result<uint64_t>> ChangeTopology(ShardIndex from, TopologyChange change);
-  // Takes the node out of service for good. It continues to gossip, so that its state is visible.
-  void OnRolledBack();
-  static Async<> MarkInBackground(State* state);
+  void OnVolumeState(VolumeCheck::State state);
+  void OnMembershipRequest(NodeId from, const peer::Request& request, Responder respond);
+  Async<Status> StartVolumeAndConsensus(StoredIdentity identity);
   TimePoint StartDeadline() const { return envs.front().clock->Now() + config.request_timeout_max; }
 
   ServiceConfig config;
@@ -105,10 +107,13 @@ struct NodeService::State {
   std::unique_ptr<LogKeeper> log_keeper;
   FailureLog bucket_failures{LogLevel::kWarn, "bucket_properties_not_stored"};
   std::unique_ptr<Membership> membership;
+  std::unique_ptr<VolumeCheck> volume;
   std::unique_ptr<TopologyConsensus> topology_consensus;
+  std::unique_ptr<VolumeRebuild> rebuild;
   std::unique_ptr<OwnershipChanges> ownership_changes;
   std::unique_ptr<Decommission> decommission;
-  bool rolled_back = false;
+  std::function<void()> restart = [] {};
+  std::function<void()> on_volume_checked;
 };
 
 std::vector<std::unique_ptr<Shard>> NodeService::State::MakeShards() {
@@ -176,7 +181,10 @@ ShardReports NodeService::State::ReportsOf(ShardIndex index) {
   reports.on_repair = [this, index](const RepairProgress& progress) {
     OnShard0(index, [this, index, progress] { admin.OnRepair(index, progress); });
   };
-  reports.on_stale_volume = [this, index] { OnShard0(index, [this] { OnRolledBack(); }); };
+  reports.on_stale_volume = [this, index] { OnShard0(index, [this] { volume->OnRolledBack(); }); };
+  reports.on_lost_objects = [this, index](bool lacks) {
+    OnShard0(index, [this, index, lacks] { admin.OnLostObjects(index, lacks); });
+  };
   reports.on_other_epoch = [this, index](NodeId peer) {
     OnShard0(index, [this, peer] { membership->ExchangeWith(peer); });
   };
@@ -189,22 +197,43 @@ ShardReports NodeService::State::ReportsOf(ShardIndex index) {
       decommission->OnDrained(shards.front()->context().self, epoch, index, static_cast<ShardIndex>(shards.size()));
     });
   };
-  if (index == 0) {
-    reports.on_membership = [this](NodeId from, const peer::Request& request, Responder respond) {
-      if (request.has_vote() || request.has_voter_check() || request.has_prepare_force()) {
-        topology_consensus->OnRequest(from, request, std::move(respond));
-      } else {
-        membership->OnRequest(from, request, std::move(respond));
-      }
-    };
-  }
+  if (index == 0) reports.on_membership = std::bind_front(&State::OnMembershipRequest, this);
   return reports;
+}
+
+void NodeService::State::OnMembershipRequest(NodeId from, const peer::Request& request, Responder respond) {
+  switch (request.kind_case()) {
+    case peer::Request::kVote:
+    case peer::Request::kPrepareForce: return topology_consensus->OnRequest(from, request, std::move(respond));
+    case peer::Request::kVolumeQuestion: return volume->OnQuestion(from, request.volume_question(), respond);
+    case peer::Request::kReplaceSender:
+      return rebuild->OnReplaceSender(from, request.replace_sender(), std::move(respond));
+    default: return membership->OnRequest(from, request, std::move(respond));
+  }
+}
+
+Async<Status> NodeService::State::StartVolumeAndConsensus(StoredIdentity identity) {
+  const ShardEnv& env = envs.front();
+  VolumeCheck::Hooks hooks{std::bind_front(&State::OnVolumeState, this), [this] { return admin.Intact(); }};
+  volume = std::make_unique<VolumeCheck>(env, config.membership, identity, membership.get(), std::move(hooks));
+  topology_consensus =
+      std::make_unique<TopologyConsensus>(env, config.topology_consensus, identity, membership.get(), volume.get());
+  rebuild = std::make_unique<VolumeRebuild>(env, identity.node, membership.get(), volume.get(),
+                                            topology_consensus.get(), restart);
+  membership->OnView([this](const ClusterViewPtr&) { volume->OnView(); });
+  membership->OnRolledBack([this] { volume->OnRolledBack(); });
+  if (identity.rolled_back) volume->OnRolledBack();
+  Status done = co_await volume->Load();
+  if (done) done = co_await topology_consensus->Start();
+  if (done) done = co_await rebuild->ResumeAsSuccessor();
+  co_return done;
 }
 
 Async<Status> NodeService::State::Start() {
   const Result<StoredIdentity> identity = co_await LoadIdentity(envs.front());
   if (!identity) co_return Fail(identity.error());
   admin.SetIdentity(*identity);
+  admin.SetRestart(restart);
   config.self.id = identity->node;
   config.boot_number = identity->boot_number;
   config.self.incarnation = identity->boot_number << kIncarnationShift;
@@ -223,17 +252,13 @@ Async<Status> NodeService::State::Start() {
     OnAllShards([view](Shard* shard) { shard->OnView(view); });
     if (view->topology != nullptr) contacts.OnTopology();
   });
-  membership->OnRolledBack([this] { OnRolledBack(); });
-  topology_consensus = std::make_unique<TopologyConsensus>(envs.front(), config.topology_consensus, *identity,
-                                                           membership.get(), [this] { OnRolledBack(); });
-  done = co_await topology_consensus->Start();
+  done = co_await StartVolumeAndConsensus(*identity);
   if (!done) co_return done;
   admin.SetMembership(membership.get(), topology_consensus.get(), std::bind_front(&State::SetProperties, this));
   const auto decide = [this](TopologyChange change) { return topology_consensus->Change(std::move(change)); };
   const auto topology = [this] { return shards.front()->context().view()->topology; };
   ownership_changes = std::make_unique<OwnershipChanges>(&envs.front(), topology, decide);
   decommission = std::make_unique<Decommission>(&envs.front(), config.departure_grace, decide);
-  if (identity->rolled_back) OnRolledBack();
   done = co_await SetSelfEverywhere(identity->node);
   if (!done) co_return done;
   done = co_await membership->Start();
@@ -260,19 +285,17 @@ Async<Result<uint64_t>> NodeService::State::ChangeTopology(ShardIndex from, Topo
                                      [this, change = std::move(change)] { return admin.Change(change); });
 }
 
-void NodeService::State::OnRolledBack() {
-  if (std::exchange(rolled_back, true)) return;
-  admin.OnRolledBack();
-  membership->StopServingClients();
-  topology_consensus->Disable();
-  OnAllShards([](Shard* shard) { shard->OnRolledBack(); });
-  envs.front().scope->Spawn(MarkInBackground(this));
-}
-
-// If the mark cannot be stored, the peers report the stale volume again after a restart.
-Async<> NodeService::State::MarkInBackground(State* state) {
-  const Status marked = co_await MarkRolledBack(state->envs.front());
-  if (!marked) state->envs.front().log.Error("rolled_back_not_stored error={}", marked.error().message);
+// A node whose volume has gone back continues to gossip, so that its state is visible.
+void NodeService::State::OnVolumeState(VolumeCheck::State state) {
+  if (state == VolumeCheck::State::kConfirmed) {
+    OnAllShards([](Shard* shard) { shard->OnVolumeConfirmed(); });
+  } else {
+    admin.OnRolledBack();
+    membership->AnnounceRollback();
+    OnAllShards([](Shard* shard) { shard->OnRolledBack(); });
+    if (config.rebuilds_volume) rebuild->Begin();
+  }
+  if (on_volume_checked) std::exchange(on_volume_checked, nullptr)();
 }
 
 // Shards send reports only from here on, because membership must exist to receive them.
@@ -341,6 +364,14 @@ NodeService::NodeService(ServiceConfig config, std::vector<ShardEnv> shards, See
     : state_(std::make_unique<State>(std::move(config), std::move(shards), seeds)) {}
 
 NodeService::~NodeService() = default;
+
+void NodeService::OnRestartWanted(std::function<void()> restart) { state_->restart = std::move(restart); }
+
+void NodeService::OnVolumeChecked(std::function<void()> done) {
+  const bool is_awaited = view()->topology != nullptr && state_->volume->state() == VolumeCheck::State::kUnconfirmed;
+  if (!is_awaited) return done();
+  state_->on_volume_checked = std::move(done);
+}
 
 Async<Status> NodeService::Start() { return state_->Start(); }
 

@@ -34,6 +34,10 @@ class NodeService {
   NodeService(ServiceConfig config, std::vector<ShardEnv> shards, SeedSource* seeds);
   ~NodeService();
 
+  // Call before Start. `restart` runs on shard 0 when the node has to be stopped and started again, to erase its volume
+  // or to go on after an accepted loss.
+  void OnRestartWanted(std::function<void()> restart);
+
   // Call on shard 0. Loads the identity, the topology and the hints; requests are served
   // afterwards. On an error the process must exit. Errors as LoadIdentity and Membership::Start.
   Async<Status> Start();
@@ -66,6 +70,9 @@ class NodeService {
   ClusterViewPtr view() const;
   // Call after Start. Passes the current view to `subscriber`, then each new one.
   void OnView(std::function<void(ClusterViewPtr)> subscriber);
+  // Call after Start. Calls `done` once the members have confirmed the volume or proved a loss; at once without a
+  // cluster.
+  void OnVolumeChecked(std::function<void()> done);
   // For tests of single parts.
   Shard& shard(ShardIndex index);
 

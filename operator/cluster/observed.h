@@ -107,9 +107,9 @@ struct NodeView {
   bool cannot_close = false;  // Its release cannot serve users and anonymous clients together.
 
   // It gossips, so the members count it as a ready owner.
-  bool IsBroken() const {
-    return identity && (identity->state == "rolled back" || identity->state == "storage failed");
-  }
+  bool IsBroken() const { return HasLostWrites() || (identity && identity->state == "storage failed"); }
+  // The node rebuilds itself, once the other owners serve.
+  bool HasLostWrites() const { return identity && (identity->state == "rolled back" || identity->state == "damaged"); }
   bool Serves() const { return identity && pod_ready && !pod_deleting; }
 };
 

@@ -159,6 +159,11 @@ void NoteTroubleOfRunningPods(const ClusterSpec& spec, Observed* observed) {
     if (!node.identity) {
       if (node.pod_crashes)
         node.trouble = "CrashLoopBackOff: it has failed again and again; see kubectl logs --previous";
+    } else if (node.HasLostWrites()) {
+      node.trouble = fmt::format(
+          "reports \"{}\": its volume has lost writes. It is rebuilt once the other owners serve; if that lasts, see "
+          "dynamoctl doctor",
+          node.identity->state);
     } else if (node.IsBroken()) {
       node.trouble = fmt::format("reports \"{}\". To replace its disk, when all other nodes serve: {}; {}",
                                  node.identity->state, DeleteVolumeCommands(spec, node.name), WhoThenReplaces(spec));

@@ -32,6 +32,11 @@ dynamo_program_test(chaos_linearizable chaos PROPERTIES RUN_SERIAL ON
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/linearizable/run" "${PROJECT_BINARY_DIR}/bin" --seconds 60)
 dynamo_program_test(chaos_bank chaos PROPERTIES RUN_SERIAL ON
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --linearizable "${CMAKE_CURRENT_SOURCE_DIR}/bank.py" --seconds 45)
+dynamo_program_test(chaos_carts chaos PROPERTIES RUN_SERIAL ON
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --linearizable "${CMAKE_CURRENT_SOURCE_DIR}/carts.py"
+          --only kill,halves,alone,one-way,bridge --seconds 30)
+dynamo_program_test(lost_writes cluster NEEDS dynamo-node dynamoctl PROPERTIES RUN_SERIAL ON
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/lost_writes.py" "${PROJECT_BINARY_DIR}/bin")
 dynamo_program_test(chaos_restored_bank chaos NEEDS dynamo-chaos dynamoctl PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/restored_bank.py" "${PROJECT_BINARY_DIR}/bin")
 dynamo_program_test(chaos_sites chaos NEEDS dynamoctl PROPERTIES RUN_SERIAL ON

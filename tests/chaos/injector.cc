@@ -197,36 +197,22 @@ Status Injector::RestoreTable(size_t node) {
   return GetBack(node);
 }
 
+// A node whose log has lost synced writes is replaced, which has to wait for any other change.
 Status Injector::FlipInLog(size_t node) {
   cluster::NodeProcess& process = cluster_->node(node);
   bad_disks_[node] = Kind::kWalFlip;
   process.Kill();
-  const std::string data = process.data_directory();
-  if (Status copied = Execute(fmt::format("rm -rf {0}.whole && cp -a {0} {0}.whole", data)); !copied) return copied;
-  const auto flip = FlipByte(data, ".log", rng_);
+  const auto flip = FlipByte(process.data_directory() + "/store", ".log", rng_);
   if (!flip) return Fail(flip.error());
   process.Start();
-  const bool served = AwaitReady(node);
-  if (!served) refused_log_.insert(node);
-  Note(served ? "wal-flip: served, the rest of the log dropped" : "wal-flip: rejected");
   return {};
 }
 
-// If the node does not serve, because it cannot read its log or detects a stale volume, its files are restored.
-// If it serves, it has dropped the log after the damage with only a warning. That counts as a destroyed disk until
-// the data is restored from the other replicas.
+// The node rebuilds itself. Until then it counts as a destroyed disk.
 Status Injector::RepairLog(size_t node) {
   Watch();
-  cluster::NodeProcess& process = cluster_->node(node);
-  if (refused_log_.erase(node) > 0) {
-    process.Kill();
-    const std::string data = process.data_directory();
-    // Keeps the directory itself, since the disk is mounted there.
-    const Status put_back =
-        Execute(fmt::format("find {0} -mindepth 1 -delete && cp -a {0}.whole/. {0} && sync -f {0}", data));
-    if (!put_back) return put_back;
-    process.Start();
-  }
+  const bool was_lost = cluster_->node(node).Log().find("storage_log_lost") != std::string::npos;
+  Note(was_lost ? "wal-flip: the node has noticed a loss" : "wal-flip: nothing synced was lost");
   return GetBack(node);
 }
 

@@ -75,7 +75,6 @@ class Injector {
   std::set<Kind> ring_changes_;       // Started changes that must be ended.
   std::map<size_t, Kind> bad_disks_;  // Nodes that may exit because of their disk.
   std::map<size_t, ByteFlip> flips_;  // Bit errors in table files.
-  std::set<size_t> refused_log_;      // Nodes that did not start with a damaged log.
   std::vector<std::string> findings_;
   std::map<std::string, uint64_t> faults_;
   std::map<std::string, uint64_t> outcomes_;

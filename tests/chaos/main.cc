@@ -109,7 +109,7 @@ int main(int argc, char** argv) {
   app.add_option("--seconds", options.seconds, "Duration in seconds, instead of --form");
   app.add_option("--only", options.only, "Inject only these kinds of faults: KIND,...")->delimiter(',');
   app.add_option("--linearizable", options.linearizable,
-                 "Also run this build of tests/chaos/linearizable, or tests/chaos/bank.py");
+                 "Also run this build of tests/chaos/linearizable, tests/chaos/bank.py or tests/chaos/carts.py");
   app.add_flag("--ordinary-types", options.ordinary_types, "Give that program ordinary bucket types");
   app.add_option("--calm-until", options.calm_until, "Begin the faults only when this file exists");
   app.add_option("--wrong-clocks-max", options.budget.wrong_clocks_max, "Clocks that may be wrong at once")

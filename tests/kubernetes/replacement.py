@@ -88,6 +88,35 @@ def kube_node_of(kube: Kubernetes, pod: str) -> str:
     return kube.get("pods", pod)["spec"]["nodeName"]
 
 
+def older_volume(kube: Kubernetes) -> str:
+    """Copies a volume while its node runs, and later puts the copy in its place. The node rebuilds itself on the same claim."""
+    pod = "demo-b-0"
+    before, kube_node = node_id(kube, pod), kube_node_of(kube, pod)
+    claim = kube.get("pvc", f"data-{pod}")
+    source = kube.get("pv", claim["spec"]["volumeName"])["spec"]
+    path = (source.get("local") or source["hostPath"])["path"]
+
+    def while_frozen(script: str, last_signal: str) -> None:
+        run(HERE / "node", "exec", kube_node, "sh", "-ec",
+            f"pid=$(pgrep -x dynamo-node); kill -STOP $pid; {script}; kill -{last_signal} $pid")
+
+    def change() -> str:
+        while_frozen(f"cp -a {path} {path}.older", "CONT")
+        app = App(kube, "demo")
+        copied = int(app.shell("wc -l </tmp/acknowledged"))
+        wait_for("writes that the copy lacks", 60, lambda: int(app.shell("wc -l </tmp/acknowledged")) > copied + 200)
+        started = time.monotonic()
+        while_frozen(f"find {path} -mindepth 1 -delete; cp -a {path}.older/. {path}; rm -r {path}.older", "KILL")
+        wait_for(f"{pod} to run another node", 240, lambda: node_id(kube, pod) not in (before, ""))
+        settled(kube)
+        return f"Ready after {time.monotonic() - started:.1f} s"
+
+    said = under_load(kube, "older", change, may_fail=True)
+    if kube.get("pvc", f"data-{pod}")["metadata"]["uid"] != claim["metadata"]["uid"]:
+        raise Failed(f"the claim of {pod} was replaced")
+    return said
+
+
 def place_without_volume(kube: Kubernetes, pod: str) -> None:
     """Deletes the volume, and binds the new pod to a node before its new claim has one, like a scheduler that has
     not observed the deletion yet."""
@@ -224,7 +253,8 @@ def two_lost_volumes(kube: Kubernetes) -> str:
     return f"'{message[:60]}...', no replacement; after force-topology, replace and accept-loss the operator replaced the second node"
 
 
-STEPS = [("replacement: lost volume", lost_volume), ("replacement: a pod without volume", a_pod_without_volume),
+STEPS = [("replacement: older volume", older_volume),
+         ("replacement: lost volume", lost_volume), ("replacement: a pod without volume", a_pod_without_volume),
          ("replacement: off and back", off_and_back), ("replacement: cut off and back", cut_off_and_back),
          ("replacement: two unstable nodes", two_unstable_nodes), ("replacement: lost node", lost_node),
          ("replacement: two lost volumes", two_lost_volumes)]

@@ -9,7 +9,7 @@ dynamo_register_tests(sim_test unit)
 
 # The service with the bugs of planted_bugs.txt, of which each simulated cluster chooses one. The value of a Redis key
 # and the steps of consistent types are in the core, but what they promise shows only among nodes.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 get_target_property(service_sources dynamo_service SOURCES)
 list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc" "${PROJECT_SOURCE_DIR}/node/core/redis/key_value.cc")
 file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")

@@ -75,6 +75,7 @@ void SimDisk::TakeOver(const WriteOps& ops) {
 
 void SimDisk::MakeDurable(const WriteOps& ops) {
   ApplyTo(durable_, ops);
+  ++contents_.position;
   for (Contents::Block& block : contents_.rotten) LeaveOut(block.family, ops, block.durable);
   if (watch_.durable) watch_.durable(ops);
 }
@@ -211,10 +212,26 @@ void SimDisk::Renew() {
 void SimDisk::RestoreSnapshot() {
   DYNAMO_CHECK(!world_->alive(process_) && contents_.snapshot);
   applied_ = durable_ = *contents_.snapshot;
+  contents_.position = contents_.snapshot_position;
   contents_.flipped.clear();
   contents_.rotten.clear();
   contents_.lost = true;
   if (watch_.replaced) watch_.replaced();
+}
+
+void SimDisk::NoticeLostLog() {
+  ChangeOffline({{WriteOp::Kind::kPut, ColumnFamily::kMeta, kRolledBackKey, "1"}});
+  SetLossIsEvident();
+}
+
+void SimDisk::EraseIfOrdered() {
+  if (!contents_.kept_after_erasure) return;
+  WriteOps ops;
+  for (const auto& [key, value] : *contents_.kept_after_erasure)
+    ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, key, value});
+  ++erasures_;
+  Renew();
+  ChangeOffline(ops);
 }
 
 void SimDisk::SwapContents(SimDisk& other) {

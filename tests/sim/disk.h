@@ -56,7 +56,10 @@ class SimDisk {
   SimDisk(SimWorld* world, Rng rng, SimDiskConfig config);
 
   // From now on this process uses the disk.
-  void Attach(ProcessId process) { process_ = process; }
+  void Attach(ProcessId process) {
+    process_ = process;
+    awaited_position_ = 0;
+  }
   // Call after the process was killed.
   void Crash();
 
@@ -70,6 +73,15 @@ class SimDisk {
   void Sync(std::function<void()> done);
 
   LogIndex log_end() const { return log_begin_ + log_.size(); }
+  // Counts the batches on stable storage, and goes back with them.
+  uint64_t position() const { return contents_.position; }
+  // The position when the process last waited for a sync.
+  uint64_t awaited_position() const { return awaited_position_; }
+  void OnSyncAwaited() { awaited_position_ = position(); }
+  // See Storage::EraseAtNextStart.
+  void OrderErasure(std::vector<KeyValue> kept) { contents_.kept_after_erasure = std::move(kept); }
+  void EraseIfOrdered();
+  uint32_t erasures() const { return erasures_; }
   const Family& applied(ColumnFamily family) const { return applied_[static_cast<size_t>(family)]; }
   const Family& durable(ColumnFamily family) const { return durable_[static_cast<size_t>(family)]; }
   // What Storage::ReleaseSpace was told last: live bytes by the begin of the range.
@@ -109,9 +121,17 @@ class SimDisk {
   // The same for a node that starts anew: nothing counts as lost.
   void Renew();
   // Keeps a copy of what is on stable storage now.
-  void TakeSnapshot() { contents_.snapshot = durable_; }
+  void TakeSnapshot() {
+    contents_.snapshot = durable_;
+    contents_.snapshot_position = position();
+  }
   bool has_snapshot() const { return contents_.snapshot.has_value(); }
   void RestoreSnapshot();
+  // After RestoreSnapshot: it was the log that has lost all since the snapshot, which the store notices.
+  void NoticeLostLog();
+  // The node can find out that the disk is lost, from its store or from any other member.
+  void SetLossIsEvident() { contents_.loss_is_evident = true; }
+  bool loss_is_evident() const { return lost() && contents_.loss_is_evident; }
   // Another program writes to the disk.
   void ChangeOffline(const WriteOps& ops);
   void SwapContents(SimDisk& other);
@@ -158,7 +178,10 @@ class SimDisk {
   using Families = std::array<Family, kColumnFamilies>;
   // Moves with the disk when it is put into another host.
   struct Contents {
+    uint64_t position = 0;
     std::optional<Families> snapshot;
+    uint64_t snapshot_position = 0;
+    std::optional<std::vector<KeyValue>> kept_after_erasure;
     struct Flip {
       uint64_t bit = 0;
       bool engine_finds = false;
@@ -171,6 +194,7 @@ class SimDisk {
     };
     std::vector<Block> rotten;
     bool lost = false;
+    bool loss_is_evident = false;
     bool spoiled = false;  // At any time.
   };
 
@@ -189,6 +213,8 @@ class SimDisk {
   Families applied_, durable_;
   std::deque<WriteOps> log_;  // Applied, not yet durable.
   LogIndex log_begin_ = 0;
+  uint64_t awaited_position_ = 0;
+  uint32_t erasures_ = 0;
   bool syncing_ = false;
   bool background_sync_due_ = false;
   std::vector<std::function<void()>> waiting_;  // Waiting for the next sync.

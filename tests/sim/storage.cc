@@ -232,6 +232,7 @@ Async<Status> SimStorage::Sync(WriteSequence sequence) {
   auto wait = [this](Scope::Ticket ticket) { disk_->Sync([scope = scope_, ticket] { scope->Resume(ticket); }); };
   co_await scope_->Suspend(wait);
   durable_ = std::max(durable_, covered);
+  disk_->OnSyncAwaited();
   co_return Status();
 }
 

@@ -32,8 +32,12 @@ class SimStorage : public Storage {
   uint64_t open_batch() const override { return batches_; }
   Async<Status> Sync(WriteSequence sequence) override;
   Async<Result<uint64_t>> EstimateObjectBytes(Bytes begin, Bytes end) override;
-  // The log of a simulated disk loses no synced write.
-  Async<Status> WatchLog() override { co_return Status{}; }
+  uint64_t position_at_start() const override { return position_at_start_; }
+  uint64_t synced_position() const override { return disk_->awaited_position(); }
+  Async<Status> EraseAtNextStart(std::vector<KeyValue> kept) override {
+    disk_->OrderErasure(std::move(kept));
+    co_return Status{};
+  }
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& /*end*/, uint64_t live_bytes) override {
     disk_->released()[{family, begin}] = live_bytes;
@@ -72,6 +76,7 @@ class SimStorage : public Storage {
   ProcessId process_;
   Scope* scope_;
   SimDisk* disk_;
+  const uint64_t position_at_start_ = disk_->position();
   WriteSequence written_ = 0;
   Batch gathering_;
   uint64_t batches_ = 0;          // Before it.

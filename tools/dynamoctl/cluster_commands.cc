@@ -116,7 +116,7 @@ Status ShowStatus(const Settings& settings) {
     out << fmt::format("Change   {}: {} of {} partitions have moved; see dynamoctl cluster progress\n",
                        topology->change_id, topology->moved, topology->to_move);
   }
-  if (topology) out << DescribeLosses(*topology) << (topology->members.size() < 3 ? "" : WarningsOfOneCopy(*topology));
+  if (topology) out << DescribeLosses(*topology);
   if (without_majority) out << DescribeWithoutMajority(*without_majority);
   if (!sites.name.empty()) out << DescribeSites(sites);
   if (!log.url.empty()) out << DescribeLog(log);

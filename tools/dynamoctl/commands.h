@@ -43,7 +43,8 @@ void AddTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddSiteCommands(CLI::App& app, const Settings* settings, Chosen* chosen);  // After those of types.
 // These add subcommands of `cluster`.
 void AddMemberCommands(CLI::App& cluster, const Settings* settings, Chosen* chosen);  // join, leave, plan, ...
-void AddLossCommands(CLI::App& cluster, const Settings* settings, Chosen* chosen);    // force-topology and accept-loss
+void AddLossCommands(CLI::App& cluster, const Settings* settings,
+                     Chosen* chosen);  // force-topology, accept-loss and accept-volume
 
 // For a name whose default is everything, or the latest: an empty one, as from a variable that is not set, is an error.
 CLI::Option* RefuseEmpty(CLI::Option* option);
@@ -58,7 +59,5 @@ Status PrintChange(const Settings& settings, const admin::Operation& operation, 
 std::string DescribeSites(const admin::Sites& all);
 // One line per recorded loss; empty if there is none.
 std::string DescribeLosses(const admin::Topology& topology);
-// A line for each consistent type with one copy, which the first CreateTable or a restore makes below three members.
-std::string WarningsOfOneCopy(const admin::Topology& topology);
 
 }  // namespace dynamo::ctl

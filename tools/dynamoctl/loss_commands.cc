@@ -45,6 +45,7 @@ Status Declare(const Settings& settings, const LossArguments& arguments) {
   if (!done) return Fail(done.error());
   if (settings.json()) return PrintJson(settings, ToJson(*done));
   *settings.out << fmt::format("{}: {}\n", done->id, done->message);
+  if (arguments.type == "accept-volume") return {};
   const auto after = client.GetTopology();
   if (after) *settings.out << DescribeLosses(*after);
   return {};
@@ -99,6 +100,12 @@ void AddLossCommands(CLI::App& cluster, const Settings* settings, Chosen* chosen
   AddLoss(cluster, "force-topology",
           "DANGEROUS: continue without a majority of the voters; only if their disks are permanently lost", settings,
           chosen, forced);
+  const auto volumes = std::make_shared<LossArguments>();
+  AddLoss(cluster, "accept-volume",
+          "DANGEROUS: let nodes serve again although their volumes have lost writes, if they cannot be rebuilt",
+          settings, chosen, volumes)
+      ->get_option("--lost")
+      ->description("Members whose volumes are rolled back or damaged, by name or id: NODE,...");
   const auto accepted = std::make_shared<LossArguments>();
   AddLoss(cluster, "accept-loss",
           "DANGEROUS: serve partitions again although lost disks may have held the only copy of some data", settings,

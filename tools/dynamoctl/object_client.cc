@@ -136,6 +136,8 @@ Result<ObjectName> ParseObjectName(std::string_view text) {
   return name;
 }
 
+bool KeepsConflicts(const json::object& properties) { return properties.contains("siblings_on_conflict"); }
+
 Status CheckSiteState(const Result<json::object>& properties, const std::string& type, bool writes) {
   if (!properties && IsTransient(properties.error().code)) return Fail(properties.error());
   const json::value* state = properties ? properties->if_contains("site_state") : nullptr;
@@ -216,6 +218,7 @@ Result<Found> ObjectClient::Get(const ObjectName& name, const Query& query) {
   }
   Found found;
   found.context = reply->header("X-Riak-Vclock");
+  found.deleted = reply->status == 404 && !reply->header("X-Riak-Deleted").empty();
   found.coordinator = reply->header("X-Dynamo-Coordinator");
   const Sender sender = found.coordinator.empty() ? Sender::kRiak : Sender::kStore;
   if (reply->status == 200) {
@@ -232,7 +235,7 @@ Result<Found> ObjectClient::Get(const ObjectName& name, const Query& query) {
 
 Result<Found> ObjectClient::GetLatest(const ObjectName& name) {
   auto found = Get(name, {{"r", "quorum"}});
-  if (!found || !found->context.empty() || !found->values.empty()) return found;
+  if (!found || found->deleted || !found->values.empty()) return found;
   // Most owners may have been down when it was written.
   return Get(name, {{"r", "quorum"}, {"notfound_ok", "false"}});
 }

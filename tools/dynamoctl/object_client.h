@@ -25,7 +25,8 @@ Result<ObjectName> ParseObjectName(std::string_view text);
 
 struct Found {
   std::vector<Value> values;  // Siblings, sorted by their bytes; empty: not found.
-  std::string context;        // Base64, as sent by the server; also set for a deleted object.
+  std::string context;        // Base64, as sent by the server; an object that is not found may have one, too.
+  bool deleted = false;       // It is not found, and has left a tombstone.
   std::string coordinator;
 };
 
@@ -41,6 +42,8 @@ struct FoundRedisKey {
 
 // Whether these are the properties of a consistent bucket type, or of one of its buckets.
 bool IsConsistent(const boost::json::object& properties);
+// Whether they are those of the type `default`, in which only writes with a context make siblings.
+bool KeepsConflicts(const boost::json::object& properties);
 // For a command that needs all data of a bucket type. kConflict: the properties say that this site lacks some, or that
 // it refuses what the command does. Properties that the user may not read say nothing; transient errors are returned.
 Status CheckSiteState(const Result<boost::json::object>& properties, const std::string& type, bool writes);

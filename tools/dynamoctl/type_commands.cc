@@ -44,6 +44,12 @@ Status SetEpoch(admin::Client& client, Operation* operation) {
   return {};
 }
 
+std::string CopiesText(const admin::Topology::Type& type) {
+  if (type.n_next != 0) return fmt::format("{} to {}", type.n_val, type.n_next);
+  if (type.n_wanted != 0) return fmt::format("{} of {}", type.n_val, type.n_wanted);
+  return std::to_string(type.n_val);
+}
+
 Status ListTypes(const Settings& settings) {
   const auto topology = admin::Client(settings.admin).GetTopology();
   if (!topology) return Fail(topology.error());
@@ -62,9 +68,7 @@ Status ListTypes(const Settings& settings) {
   if (topology->site) heads.emplace_back("SHARED WITH");
   std::vector<Row> rows;
   for (const auto& type : topology->types) {
-    const std::string n = std::to_string(type.n_val);
-    rows.push_back(
-        {type.name, type.policy, type.n_next == 0 ? n : fmt::format("{} to {}", n, type.n_next), type.durability});
+    rows.push_back({type.name, type.policy, CopiesText(type), type.durability});
     if (datatypes) rows.back().push_back(type.datatype.value_or("-"));
     const std::vector<std::string> others = sites->SharersOf(type.name);
     if (topology->site) rows.back().push_back(others.empty() ? "-" : fmt::to_string(fmt::join(others, ",")));
@@ -90,6 +94,11 @@ Status CreateType(const Settings& settings, const CreateTypeArguments& arguments
   const admin::Topology topology = client.GetTopology().value_or(admin::Topology());
   for (const auto& type : topology.types) {
     if (type.name != operation.name || type.n_val == operation.n_val) continue;
+    if (type.n_wanted == operation.n_val) {
+      *settings.out << fmt::format("Created {}; it has N = {} now, and grows to {} as members join\n", done->message,
+                                   type.n_val, type.n_wanted);
+      return {};
+    }
     *settings.out << fmt::format(
         "Bucket type {} was created earlier, and has N = {} now; dynamoctl type change changes N\n", type.name,
         type.n_val);
@@ -143,16 +152,6 @@ void AddChange(CLI::App* type, const Settings* settings, Chosen* chosen) {
 }
 
 }  // namespace
-
-std::string WarningsOfOneCopy(const admin::Topology& topology) {
-  std::string lines;
-  for (const auto& type : topology.types) {
-    if (type.policy != "consistent" || type.n_val > 1) continue;
-    lines += fmt::format(
-        "Copies   bucket type {0} has only one; with three members, run dynamoctl type change {0} --n 3\n", type.name);
-  }
-  return lines;
-}
 
 void AddTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen) {
   CLI::App* type = app.add_subcommand("type", "List, create, change and delete bucket types");

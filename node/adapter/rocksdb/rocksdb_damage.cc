@@ -24,6 +24,12 @@ DamagedTables::DamagedTables(const std::string& directory, Logger log) : directo
   }
 }
 
+void DamagedTables::Forget(const std::string& directory) {
+  std::error_code ignored;
+  std::filesystem::remove(ListPath(directory), ignored);
+  std::filesystem::remove_all(CopiesIn(directory), ignored);
+}
+
 bool DamagedTables::Note(const rocksdb::Status& error) {
   const std::string table = DamagedFileOf(error);
   if (table.empty()) return false;
@@ -52,7 +58,7 @@ void DamagedTables::Drop(const rocksdb::DBOptions& options,
   const size_t noted = tables_.size();
   for (auto at = tables_.begin(); at != tables_.end();) {
     auto& [table, why_kept] = *at;
-    const Result<DroppedTable> dropped = DropTable(options, families, path, table, directory_ + "/damaged");
+    const Result<DroppedTable> dropped = DropTable(options, families, path, table, CopiesIn(directory_));
     if (!dropped) {
       why_kept = dropped.error().message;
       std::ranges::replace(why_kept, '\n', ' ');

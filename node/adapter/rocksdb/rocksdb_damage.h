@@ -3,7 +3,7 @@
 // writes, and the node draws new actors, so that no lost dot is used again. The other owners restore the data.
 //
 //   DAMAGED   in the data directory: one file name per line, followed by the reason if it could not be dropped
-//   damaged/  unchanged copies of the dropped tables; the node never reads them
+//   damaged/  unchanged copies of the dropped tables, and of a damaged log; the node never reads them
 #pragma once
 
 #include <rocksdb/db.h>
@@ -21,6 +21,10 @@ class DamagedTables {
  public:
   // `directory` is the node's data directory.
   DamagedTables(const std::string& directory, Logger log);
+
+  static std::string CopiesIn(const std::string& directory) { return directory + "/damaged"; }
+  // Removes the list and the copies, for a store that is erased.
+  static void Forget(const std::string& directory);
 
   // Records the file in which a read of the calling thread has failed. Returns true if the next start will drop it,
   // false if the file is unknown or an earlier start failed to drop it. Thread-safe.

@@ -115,16 +115,6 @@ Result<int> Lock(const std::string& path) {
   return file;
 }
 
-// Makes the directory's new entries durable.
-Status SyncDirectory(const std::string& path) {
-  const int directory = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0) return CannotUse(path, errno);
-  const bool synced = ::fsync(directory) == 0;
-  const int error = errno;
-  ::close(directory);
-  return synced ? Status() : CannotUse(path, error);
-}
-
 Status WriteMark(const std::string& path, bool creating) {
   return WriteDurably(path, FormatPath(path), FormatLine(creating));
 }
@@ -140,6 +130,15 @@ Status EnsureExists(const std::string& path) {
 }
 
 }  // namespace
+
+Status SyncDirectory(const std::string& path) {
+  const int directory = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (directory < 0) return CannotUse(path, errno);
+  const bool synced = ::fsync(directory) == 0;
+  const int error = errno;
+  ::close(directory);
+  return synced ? Status() : CannotUse(path, error);
+}
 
 Status WriteDurably(const std::string& directory, const std::string& path, std::string_view content) {
   const std::string temporary = path + ".new";

@@ -6,6 +6,7 @@
 //   store/  RocksDB's files
 //   DAMAGED, damaged/  see rocksdb_damage.h
 //   SYNCED  see rocksdb_log_watch.h
+//   ERASE   see rocksdb_erasure.h
 #pragma once
 
 #include <string>
@@ -15,6 +16,8 @@
 
 namespace dynamo {
 
+// Makes the changes of the directory's entries durable. kStorage.
+Status SyncDirectory(const std::string& path);
 // Replaces a file of the data directory atomically and durably. kStorage.
 Status WriteDurably(const std::string& directory, const std::string& path, std::string_view content);
 

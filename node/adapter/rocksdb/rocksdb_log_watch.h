@@ -1,6 +1,5 @@
 // Notices that the write-ahead log has lost synced writes. RocksDB cannot tell such damage from the torn end that a
-// power loss leaves, and drops all that follows it. A node that has voted in a consistent bucket type would then break
-// its promises.
+// power loss leaves, and drops all that follows it.
 //
 //   SYNCED  in the data directory: the sequence number of the last synced write, and a checksum
 //
@@ -10,8 +9,7 @@
 
 #include <rocksdb/db.h>
 
-#include <atomic>
-#include <mutex>
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,7 +18,7 @@
 
 namespace dynamo {
 
-// Thread-safe once Resume has returned.
+// Thread-safe once Begin has returned.
 class LogWatch {
  public:
   // `directory` is the node's data directory.
@@ -29,21 +27,20 @@ class LogWatch {
   LogWatch(const LogWatch&) = delete;
   LogWatch& operator=(const LogWatch&) = delete;
 
-  // Goes on with the watch of an earlier start, if there was one. Reads the closed database at `path`, and changes
-  // nothing. Corruption: synced writes are missing. Other errors are those of opening the database or the file.
-  rocksdb::Status Resume(rocksdb::DBOptions options, const std::vector<rocksdb::ColumnFamilyDescriptor>& families,
-                         const std::string& path);
-  // Creates the file, unless the log is watched already. kStorage.
+  // Sets `lost` to the number of synced records that the closed database at `path` lacks. Changes nothing. The errors
+  // are those of opening the database.
+  rocksdb::Status CountLost(rocksdb::DBOptions options, const std::vector<rocksdb::ColumnFamilyDescriptor>& families,
+                            const std::string& path, uint64_t* lost) const;
+  // Opens the file, or creates it. kStorage.
   Status Begin();
   // Precedes the acknowledgement of the sync.
   void OnSynced(rocksdb::SequenceNumber sequence) const;
 
- private:
   std::string Path() const { return directory_ + "/SYNCED"; }
 
+ private:
   const std::string directory_;
-  std::mutex beginning_;
-  std::atomic<int> file_{-1};
+  int file_ = -1;
 };
 
 }  // namespace dynamo

@@ -12,6 +12,7 @@
 #include "common/base/check.h"
 #include "node/adapter/host/allocator.h"
 #include "node/adapter/loop/asio_clock.h"
+#include "node/adapter/rocksdb/rocksdb_erasure.h"
 #include "node/adapter/rocksdb/rocksdb_read_memory.h"
 #include "node/adapter/rocksdb/rocksdb_status.h"
 #include "node/adapter/rocksdb/rocksdb_tables.h"
@@ -442,8 +443,9 @@ std::unique_ptr<StorageScanner> RocksdbStorage::OpenSnapshot(ColumnFamily /*fami
   return std::make_unique<Snapshot>(this);
 }
 
-Async<Status> RocksdbStorage::WatchLog() {
-  return OnReaders<void>([](RocksdbStore& store) { return store.log_watch().Begin(); });
+Async<Status> RocksdbStorage::EraseAtNextStart(std::vector<KeyValue> kept) {
+  return OnReaders<void>(
+      [kept = std::move(kept)](RocksdbStore& store) { return OrderErasure(store.settings().directory, kept); });
 }
 
 class RocksdbStorage::Bulk final : public BulkWrite {

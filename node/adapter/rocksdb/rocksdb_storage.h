@@ -42,7 +42,9 @@ class RocksdbStorage final : public Storage {
   uint64_t open_batch() const override { return committed_; }
   Async<Status> Sync(WriteSequence sequence) override;
   Async<Result<uint64_t>> EstimateObjectBytes(Bytes begin, Bytes end) override;
-  Async<Status> WatchLog() override;
+  uint64_t position_at_start() const override { return store_->sequence_at_start(); }
+  uint64_t synced_position() const override { return store_->syncer().requested_sequence(); }
+  Async<Status> EraseAtNextStart(std::vector<KeyValue> kept) override;
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) override;
   bool refuses_writes() const override { return store_->health().refuses_writes(); }

@@ -10,8 +10,10 @@
 
 #include "common/base/text.h"
 #include "node/adapter/rocksdb/rocksdb_blobs.h"
+#include "node/adapter/rocksdb/rocksdb_erasure.h"
 #include "node/adapter/rocksdb/rocksdb_status.h"
 #include "node/adapter/rocksdb/rocksdb_table_reads.h"
+#include "node/env/tables_dropped.h"
 
 namespace dynamo {
 namespace {
@@ -58,29 +60,32 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   if (hooks.env == nullptr) hooks.env = EnvWithReadLimits();
   health_ = std::make_shared<StoreHealth>(log, metrics, std::move(hooks.stop));
 
+  const auto erasure = ReadErasure(settings_.directory);
+  if (!erasure) return Fail(erasure.error());
+  const bool is_new = directory_.fresh() || erasure->has_value();
   std::error_code ignored;
-  if (directory_.fresh()) {
-    // Removes the remains of an interrupted first start, which were never used.
-    std::filesystem::remove_all(directory_.store_path(), ignored);
-    std::filesystem::create_directory(directory_.store_path(), ignored);
+  if (is_new) {
+    Clear();
   } else if (!std::filesystem::exists(directory_.store_path() + "/CURRENT", ignored)) {
     return Fail(Damaged(settings_.directory, "the file store/CURRENT is missing"));
   }
   std::filesystem::remove_all(PathOfNewTables(settings_), ignored);
   std::filesystem::create_directory(PathOfNewTables(settings_), ignored);
   rocksdb::DBOptions options = DatabaseOptions(settings_.memory, settings_.cores, hooks.env, log);
-  options.create_if_missing = directory_.fresh();
-  options.create_missing_column_families = directory_.fresh();
+  options.create_if_missing = is_new;
+  options.create_missing_column_families = is_new;
   block_cache_ = std::make_shared<BlockCache>(settings_.memory);
   std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory, block_cache_->cache());
   for (auto& family : families) family.options.target_file_size_base = settings_.file_bytes;
-  for (rocksdb::ColumnFamilyDescriptor& family : families)
-    family.options.disable_auto_compactions = !directory_.fresh();
+  for (rocksdb::ColumnFamilyDescriptor& family : families) family.options.disable_auto_compactions = !is_new;
   damage_ = std::make_unique<DamagedTables>(settings_.directory, log);
-  if (!directory_.fresh()) {
-    const rocksdb::Status intact = log_watch_.Resume(options, families, directory_.store_path());
-    if (!intact.ok()) return Fail(OpenError(intact, settings_.directory));
-    damage_->Drop(options, families, directory_.store_path());
+  uint64_t lost_records = 0;
+  if (!is_new) {
+    const rocksdb::Status read = log_watch_.CountLost(options, families, directory_.store_path(), &lost_records);
+    if (!read.ok()) return Fail(OpenError(read, settings_.directory));
+    // Nothing may be written before the loss is stored, because new sequence numbers would hide it.
+    if (lost_records == 0) damage_->Drop(options, families, directory_.store_path());
+    if (lost_records > 0) KeepLogs();
   }
   health_->set_on_damage([damage = damage_.get()](const rocksdb::Status& error) { return damage->Note(error); });
   options.listeners = {health_, block_cache_};
@@ -89,7 +94,18 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   if (!opened.ok()) return Fail(OpenError(opened, settings_.directory));
   db_.reset(db);
   block_cache_->AddTablesOf(db, families_);
-  if (directory_.fresh()) {
+  sequence_at_start_ = db->GetLatestSequenceNumber();
+  if (lost_records > 0) {
+    log.Error("storage_log_lost synced_records={}", lost_records);
+    if (Status noted = PutMeta({{kRolledBackKey, "1"}}); !noted) return noted;
+  }
+  if (Status watched = log_watch_.Begin(); !watched) return watched;
+  log_watch_.OnSynced(sequence_at_start_);
+  if (*erasure) {
+    const Status erased = PutMeta(**erasure).and_then([this] { return EndErasure(settings_.directory); });
+    if (!erased) return erased;
+  }
+  if (is_new) {
     if (Status ready = directory_.MarkReady(); !ready) return ready;
   } else {
     if (const rocksdb::Status moved = MoveLargeValuesOutOfLevel0(db, families_); !moved.ok())
@@ -107,6 +123,32 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
                                                   std::move(log), metrics);
   readers_ = std::make_unique<asio::thread_pool>(static_cast<size_t>(std::max(settings_.reader_threads, 1)));
   return {};
+}
+
+void RocksdbStore::Clear() {
+  std::error_code ignored;
+  DamagedTables::Forget(settings_.directory);
+  std::filesystem::remove(log_watch_.Path(), ignored);
+  std::filesystem::remove_all(directory_.store_path(), ignored);
+  std::filesystem::create_directory(directory_.store_path(), ignored);
+}
+
+void RocksdbStore::KeepLogs() const {
+  const std::filesystem::path kept = DamagedTables::CopiesIn(settings_.directory);
+  std::error_code ignored;
+  std::filesystem::create_directory(kept, ignored);
+  for (const auto& file : std::filesystem::directory_iterator(directory_.store_path(), ignored)) {
+    if (file.path().extension() == ".log")
+      std::filesystem::create_hard_link(file, kept / file.path().filename(), ignored);
+  }
+}
+
+Status RocksdbStore::PutMeta(const std::vector<KeyValue>& records) {
+  rocksdb::WriteBatch batch;
+  for (const auto& [key, value] : records) batch.Put(family(ColumnFamily::kMeta), key, value).PermitUncheckedError();
+  rocksdb::Status status = db_->Write({}, &batch);
+  if (status.ok()) status = db_->SyncWAL();
+  return status.ok() ? Status() : Fail(ToError(status, "write to the database in " + settings_.directory));
 }
 
 std::string RocksdbStore::NewTablePath() { return fmt::format("{}/{}.sst", PathOfNewTables(settings_), ++new_tables_); }

@@ -88,7 +88,7 @@ class RocksdbStore {
   StoreHealth& health() { return *health_; }
   BlockCache& block_cache() { return *block_cache_; }
   DamagedTables& damage() { return *damage_; }
-  LogWatch& log_watch() { return log_watch_; }
+  uint64_t sequence_at_start() const { return sequence_at_start_; }
   // True while RocksDB blocks writes until a flush or a compaction has ended.
   bool HoldsWriters();
   StoreSpace Space();
@@ -106,6 +106,11 @@ class RocksdbStore {
   RocksdbStore(StoreSettings settings, DataDirectory directory)
       : settings_(std::move(settings)), directory_(std::move(directory)), log_watch_(settings_.directory) {}
   Status OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks);
+  // Removes the store, and the files that describe it.
+  void Clear();
+  // Keeps links to the logs, which RocksDB deletes with all that follows their damage.
+  void KeepLogs() const;
+  Status PutMeta(const std::vector<KeyValue>& records);
 
   StoreSettings settings_;
   DataDirectory directory_;
@@ -115,6 +120,7 @@ class RocksdbStore {
   std::shared_ptr<BlockCache> block_cache_;  // Likewise.
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
+  uint64_t sequence_at_start_ = 0;
   std::atomic<uint64_t> new_tables_{0};
   std::unique_ptr<RocksdbSyncer> syncer_;
   std::unique_ptr<RocksdbCompactor> compactor_;

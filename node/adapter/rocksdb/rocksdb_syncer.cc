@@ -110,8 +110,9 @@ void RocksdbSyncer::SyncRound(std::unique_lock<std::mutex>& lock) {
   dirty_deadline_ = Clock::time_point::max();
   busy_ = true;
   lock.unlock();
-  const bool synced = SyncNow();
-  if (synced) {
+  const std::optional<uint64_t> synced = SyncNow();
+  if (synced && !served.empty()) {
+    requested_sequence_ = *synced;
     for (const auto& done : served) done();
   }
   lock.lock();
@@ -123,7 +124,7 @@ void RocksdbSyncer::SyncRound(std::unique_lock<std::mutex>& lock) {
   requests_ = std::move(served);
 }
 
-bool RocksdbSyncer::SyncNow() {
+std::optional<uint64_t> RocksdbSyncer::SyncNow() {
   dirty_.store(false);
   const auto start = Clock::now();
   const rocksdb::SequenceNumber covered = db_->GetLatestSequenceNumber();
@@ -131,10 +132,10 @@ bool RocksdbSyncer::SyncNow() {
   sync_latency_->Record(std::chrono::duration_cast<Duration>(Clock::now() - start));
   if (status.ok()) {
     watch_->OnSynced(covered);
-    return true;
+    return covered;
   }
   if (!health_->out_of_space()) health_->Stop(ToError(status, "sync the write-ahead log").message);
-  return false;
+  return std::nullopt;
 }
 
 std::optional<uint64_t> RocksdbSyncer::FreeBytes() {

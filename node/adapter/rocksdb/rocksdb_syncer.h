@@ -58,6 +58,8 @@ class RocksdbSyncer {
   void Wake();
   // True if more than half of free_bytes_min was free at the last check.
   bool HasHalfOfItsReserve() const;
+  // The sequence number that the last requested sync has covered; 0: there was none.
+  uint64_t requested_sequence() const { return requested_sequence_; }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -67,7 +69,8 @@ class RocksdbSyncer {
   bool MustSync(Clock::time_point now) const;
   Clock::time_point NextLookAtSpace() const { return health_->low_on_space() ? next_recovery_ : next_idle_check_; }
   void SyncRound(std::unique_lock<std::mutex>& lock);
-  bool SyncNow();
+  // Returns the sequence number that is covered; nullopt: the sync has failed.
+  std::optional<uint64_t> SyncNow();
   // nullopt: unknown.
   std::optional<uint64_t> FreeBytes();
   void CheckSpace();
@@ -83,6 +86,7 @@ class RocksdbSyncer {
   Histogram* sync_latency_;
   Gauge* free_bytes_;
   std::atomic<bool> dirty_{false};
+  std::atomic<uint64_t> requested_sequence_{0};
 
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -56,6 +56,7 @@ constexpr std::string_view kCreateType = "create-bucket-type";
 constexpr std::string_view kChangeType = "change-bucket-type";
 constexpr std::string_view kDeleteType = "delete-bucket-type";
 constexpr std::string_view kRepair = "repair";
+constexpr std::string_view kAcceptVolume = "accept-volume";
 constexpr std::string_view kCancelBackup = "cancel-backup";
 
 // Operations that continue after their decision, while partitions move.
@@ -535,13 +536,14 @@ Async<HttpResponse> AdminApi::PutOperation(std::string id, std::string body) {
     const Status runs = CheckNamedJobRuns(*backups_, body);
     co_return runs ? CancelBackup() : JsonError(runs.error());
   }
-  if (type != kCreate && type != kCreateType && type != kDeleteType && !IsChange(type)) {
+  if (type != kCreate && type != kCreateType && type != kDeleteType && type != kAcceptVolume && !IsChange(type)) {
     co_return JsonError(
         {Errc::kInvalidArgument,
          "expected a JSON object with \"type\": \"create\", \"create-bucket-type\", \"change-bucket-type\", "
          "\"delete-bucket-type\", "
          "\"repair\", \"join\", \"leave\", \"cancel\", \"replace\", \"capacity\", \"rebalance\", "
-         "\"forget\", \"change\", \"force-topology\", \"accept-loss\", \"backup\", \"verify-backup\", \"restore\", "
+         "\"forget\", \"change\", \"force-topology\", \"accept-loss\", \"accept-volume\", \"backup\", "
+         "\"verify-backup\", \"restore\", "
          "\"restore-tables\", \"restore-without-tables\", "
          "\"add-site\", \"share-bucket-type\", \"remove-site\", \"drain-site\", \"resume-site\", "
          "\"delete-backup\", \"delete-backups-except\" or \"cancel-backup\""});
@@ -577,6 +579,8 @@ Async<Status> AdminApi::Run(admin::Operation* operation, std::string body) {
   Status done;
   if (operation->type == kCreate) {
     done = co_await Create(operation, std::move(body));
+  } else if (operation->type == kAcceptVolume) {
+    done = co_await AcceptVolumes(operation, std::move(body));
   } else {
     done = co_await CreateOrDeleteType(operation, std::move(body));
   }
@@ -612,6 +616,26 @@ Async<Status> AdminApi::Create(admin::Operation* operation, std::string body) {
   operation->cluster_id = ToString((*created)->cluster);
   operation->message =
       fmt::format("{}, {} partitions", CountText((*created)->members.size(), "member"), (*created)->partitions);
+  co_return Status{};
+}
+
+Async<Status> AdminApi::AcceptVolumes(admin::Operation* operation, std::string body) {
+  const auto topology = handler_->CurrentTopology();
+  if (!topology) co_return Fail(Errc::kUnavailable, "this node has not joined a cluster");
+  const auto wanted = admin::FromJson<admin::LossOperation>(body);
+  if (!wanted) co_return Fail(wanted.error());
+  Result<DeclaredLoss> loss = LossFromAdmin(*wanted, {topology.get(), handler_->Members()});
+  if (!loss) co_return Fail(loss.error());
+  if (Status sound = CheckLoss(*topology, *loss); !sound) co_return sound;
+  // This node comes last, because it starts again.
+  const NodeId self = handler_->Identity().node;
+  std::ranges::stable_partition(loss->nodes, [self](NodeId member) { return member != self; });
+  for (const NodeId member : loss->nodes) {
+    const Status accepted = co_await handler_->AcceptVolumeOf(member);
+    if (!accepted) co_return accepted;
+  }
+  operation->message =
+      fmt::format("{} again with what the volumes have", CountText(loss->nodes.size(), "node starts", "nodes start"));
   co_return Status{};
 }
 

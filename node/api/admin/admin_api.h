@@ -102,6 +102,7 @@ class AdminApi {
   Async<Status> Run(admin::Operation* operation, std::string body);
   Async<Status> Change(admin::Operation* operation, std::string body);
   Async<Status> Create(admin::Operation* operation, std::string body);
+  Async<Status> AcceptVolumes(admin::Operation* operation, std::string body);
   Async<Status> CreateOrDeleteType(admin::Operation* operation, std::string body);
 
   AdminHandler* const handler_;

@@ -127,6 +127,7 @@ admin::Backup ToAdmin(const BackupProgress& progress) {
   out.expired = progress.expired;
   out.younger = progress.younger;
   out.gaps = progress.gaps;
+  out.notes = progress.notes;
   out.deleted = progress.deleted;
   out.in_use = progress.in_use;
   out.dry_run = progress.job.dry_run;

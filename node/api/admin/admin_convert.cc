@@ -102,6 +102,7 @@ admin::Topology ToAdmin(const Topology& topology) {
   for (const auto& [name, type] : topology.types) {
     if (type.deleted()) continue;
     out.types.push_back({name, NameOf(type.policy), NameOf(type.durability), type.n_val, type.n_next});
+    out.types.back().n_wanted = type.n_wanted;
     if (type.datatype) out.types.back().datatype = CrdtTypeName(*type.datatype);
   }
   out.losses = LossesOf(topology);

@@ -37,8 +37,7 @@ std::vector<std::string> WithNames(const std::vector<std::string>& ids, const To
 
 bool IsLossOperation(std::string_view type) { return type == kForce || type == kAccept; }
 
-Result<TopologyChange> FromAdmin(const admin::LossOperation& operation, const std::string& type, const std::string& id,
-                                 const KnownNodes& known) {
+Result<DeclaredLoss> LossFromAdmin(const admin::LossOperation& operation, const KnownNodes& known) {
   DeclaredLoss loss;
   const auto cluster = ParseClusterId(operation.cluster_id);
   if (!cluster) {
@@ -51,12 +50,19 @@ Result<TopologyChange> FromAdmin(const admin::LossOperation& operation, const st
     if (!member) return Fail(member.error());
     loss.nodes.push_back(*member);
   }
+  return loss;
+}
+
+Result<TopologyChange> FromAdmin(const admin::LossOperation& operation, const std::string& type, const std::string& id,
+                                 const KnownNodes& known) {
+  Result<DeclaredLoss> loss = LossFromAdmin(operation, known);
+  if (!loss) return Fail(std::move(loss.error()));
   TopologyChange change;
   change.operation_id = id;
   if (type == kForce) {
-    change.what = ForceTopology{std::move(loss)};
+    change.what = ForceTopology{*std::move(loss)};
   } else {
-    change.what = AcceptLoss{std::move(loss), operation.partitions};
+    change.what = AcceptLoss{*std::move(loss), operation.partitions};
   }
   return change;
 }

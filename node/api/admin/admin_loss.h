@@ -12,6 +12,8 @@
 
 namespace dynamo {
 
+Result<DeclaredLoss> LossFromAdmin(const admin::LossOperation& operation, const KnownNodes& known);
+
 // Whether `type` is "force-topology" or "accept-loss".
 bool IsLossOperation(std::string_view type);
 

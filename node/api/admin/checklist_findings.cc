@@ -143,9 +143,12 @@ void CheckRing(const ExaminedCluster& cluster, std::vector<admin::Finding>* foun
   }
   for (const admin::Topology::Type& type : cluster.topology.types) {
     if (type.n_val >= kCopiesMin) continue;
+    const bool lacks_members = type.n_wanted != 0 && members < kCopiesMin;
+    const std::string remedy = lacks_members ? "Add nodes. The third member brings the further copies."
+                                             : fmt::format("Run `dynamoctl type change {} --n 3`.", type.name);
     found->push_back({"few-copies", type.n_val == 1 ? admin::kGrave : admin::kWarning,
                       fmt::format("Bucket type {} has only {}", type.name, CountText(type.n_val, "copy", "copies")),
-                      fmt::format("Run `dynamoctl type change {} --n 3`.", type.name), "docs/operations.md#change-n"});
+                      remedy, "docs/operations.md#change-n"});
   }
 }
 

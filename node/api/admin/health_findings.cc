@@ -92,6 +92,14 @@ class HealthCheck {
             "docs/monitoring.md#replace-a-broken-disk"};
   }
 
+  Remedy ForLostWrites(const admin::Member& member) const {
+    return {fmt::format("It is rebuilt once the other owners serve and no partitions move; cancel a change that waits "
+                        "for it. If no other owner has the data, `dynamoctl cluster "
+                        "accept-volume --cluster {} --lost {}` gives the lost writes up.",
+                        cluster_->topology.cluster_id, member.name),
+            "docs/operations.md#a-volume-that-has-lost-writes"};
+  }
+
   Remedy ForFullDisk() const {
     if (cluster_->in_pods())
       return {"Raise `spec.storage.size`, or add nodes, which takes a while.", "docs/kubernetes.md#change-a-cluster"};
@@ -134,8 +142,12 @@ class HealthCheck {
     if (node.state == "storage failed")
       Add(member, "storage-failed", kGrave, "cannot write to its disk", ForBrokenDisk(member));
     if (node.state == "rolled back") {
-      Add(member, "rolled-back", kGrave, "has an old copy of its data, and cannot serve requests again",
-          ForBrokenDisk(member));
+      Add(member, "rolled-back", kGrave, "has lost acknowledged writes, and serves no requests until it is rebuilt",
+          ForLostWrites(member));
+    }
+    if (node.state == "damaged") {
+      Add(member, "damaged", kGrave, "has dropped damaged files, and has not yet fetched their objects",
+          ForLostWrites(member));
     }
     if (node.state == "wrong clock") {
       Add(member, "wrong-clock", kGrave, "has a clock that differs from the others",
@@ -245,7 +257,7 @@ class HealthCheck {
           "docs/sites.md#a-lost-site"};
     }
     if (state == "refused") {
-      return {"The other site does not know this one. Run `dynamoctl site add` there.",
+      return {"The other site does not know this one. Unless it has removed this site, run `dynamoctl site add` there.",
               "docs/sites.md#set-up-two-regions"};
     }
     if (state == "lists differ") {

@@ -39,6 +39,7 @@ constexpr std::string_view kNotOffered[] = {
     "repl",      "ttl",        "expiry", "hll_precision", "rs_extractfun", "search_extractor", "aae_tree_exclude"};
 // Names and states, which clients send along when they copy the properties of a bucket.
 constexpr std::string_view kNames[] = {"name", "bucket_type", "active", "claimant"};
+constexpr std::string_view kSiblingsOnConflict = "siblings_on_conflict";
 
 json::value ToJson(const QuorumValue& value) {
   switch (value.kind) {
@@ -66,6 +67,11 @@ json::value Plain(const json::value& value) {
   return number ? ToJson(*number) : value;
 }
 
+bool IsTrue(const json::object& properties, std::string_view name) {
+  const json::value* value = properties.if_contains(name);
+  return value != nullptr && Plain(*value) == true;
+}
+
 std::optional<QuorumValue> QuorumFrom(const json::value& value) {
   if (value.is_string()) {
     const auto word = QuorumFromText("", std::string_view(value.get_string()));
@@ -88,7 +94,7 @@ bool IsNone(std::string_view name, const json::value& value) {
 // Checks a property that cannot be set and differs from its present value. `allow_mult`: after the change.
 Status CheckOther(const std::string& name, const json::value& value, const BucketProperties& today, bool allow_mult) {
   const auto is_one_of = [&name](const auto& names) { return std::ranges::find(names, name) != std::end(names); };
-  if (is_one_of(kNames) || name == "site_state") return {};
+  if (is_one_of(kNames) || name == "site_state" || name == kSiblingsOnConflict) return {};
   if (name == "consistent" && (today.policy == ConflictPolicy::kConsistent || !IsNone(name, value)))
     return Invalid(name, "is fixed by the bucket type; create one with dynamoctl type create NAME --policy consistent");
   if (is_one_of(kNotOffered)) {
@@ -126,8 +132,8 @@ json::object PropertiesOf(const BucketProperties& properties, const ObjectKey& k
   if (properties.policy == ConflictPolicy::kConsistent) props["consistent"] = true;
   if (properties.datatype) props["datatype"] = std::string(CrdtTypeName(*properties.datatype));
   if (!properties.site_state.empty()) props["site_state"] = properties.site_state;
-  // False for the type "default" as in Riak, although the last of concurrent writes wins there, too.
-  props["last_write_wins"] = lww && key.type != "default";
+  if (properties.siblings_on_conflict) props[kSiblingsOnConflict] = true;
+  props["last_write_wins"] = lww && key.type != kDefaultType;  // As in Riak.
   props["r"] = ToJson(properties.r);
   props["w"] = ToJson(properties.w);
   props["dw"] = ToJson(properties.dw);
@@ -153,8 +159,7 @@ json::object PropertiesOf(const BucketProperties& properties, const ObjectKey& k
 Result<BucketPropertiesChange> ChangeOf(const json::object& wanted, const BucketProperties& today,
                                         const ObjectKey& key) {
   const json::object now = PropertiesOf(today, key);
-  const json::value* mult = wanted.if_contains("allow_mult");
-  const bool allow_mult = mult == nullptr ? today.allow_mult : Plain(*mult) == true;
+  const bool allow_mult = wanted.contains("allow_mult") ? IsTrue(wanted, "allow_mult") : today.allow_mult;
   BucketPropertiesChange change;
   for (const auto& [raw_name, raw_value] : wanted) {
     const std::string name(raw_name);
@@ -170,6 +175,9 @@ Result<BucketPropertiesChange> ChangeOf(const json::object& wanted, const Bucket
       if (auto other = CheckOther(name, value, today, allow_mult); !other) return Fail(other.error());
     }
   }
+  if (today.siblings_on_conflict && !change.allow_mult && IsTrue(wanted, "last_write_wins")) change.allow_mult = false;
+  // A client that sends all properties back has not chosen to drop concurrent writes.
+  if (change.allow_mult == false && IsTrue(wanted, kSiblingsOnConflict)) change.allow_mult.reset();
   return change;
 }
 

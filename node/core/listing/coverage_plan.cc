@@ -25,7 +25,8 @@ bool CoverageRound::LacksMajority(const OwnersOf& owners, const OfNode& is_up, c
   for (PartitionId partition = 0; partition < covered_.size(); ++partition) {
     std::vector<NodeId> rest = owners(partition);
     const size_t silent = std::erase_if(rest, [&](NodeId node) {
-      return (!is_up(node) || failed_.contains(node)) && !answered_.contains({node, partition});
+      const bool is_unable = !is_up(node) || failed_.contains(node) || incomplete_.contains(node);
+      return is_unable && !answered_.contains({node, partition});
     });
     if (silent > 0 && silent >= rest.size()) return true;
     if ((silent > 0 || may_hint) && std::ranges::all_of(rest, is_full)) return true;

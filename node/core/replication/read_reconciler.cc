@@ -187,6 +187,12 @@ std::vector<NodeId> ReadReconciler::Behind() const {
   return nodes;
 }
 
+bool ReadReconciler::Includes(NodeId node) const {
+  if (!answered(node)) return false;
+  const Replica& replica = replicas_.at(node);
+  return !replica.found() || IsJoined(replica.digest);
+}
+
 bool ReadReconciler::answered(NodeId node) const {
   const auto at = replicas_.find(node);
   return at != replicas_.end() && at->second.answered;

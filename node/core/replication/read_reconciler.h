@@ -78,6 +78,8 @@ class ReadReconciler {
   // "not found" are included if an object was found; fallbacks are not.
   std::vector<NodeId> Behind() const;
   bool answered(NodeId node) const;
+  // The node has answered, and joined() contains its state.
+  bool Includes(NodeId node) const;
 
  private:
   struct Replica {

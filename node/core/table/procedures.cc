@@ -82,6 +82,7 @@ class ProcedureRun {
 
   Status OpenReplica(Verb verb) {
     const bool is_of_client = verb != Verb::kSweep && verb < Verb::kAdopt;
+    if (is_of_client && surroundings_->replicas_are_lost) return CheckServes(ReplicaPhase::kStale);
     if (!NeedsReplica(verb)) return is_of_client ? CheckServes(schema_.replica->phase) : Status();
     if (Status read = replica_.emplace(view_, surroundings_).Read(schema_.replica->id); !read) return read;
     const ReplicaPhase phase = replica_->IsStale(*schema_.replica) ? ReplicaPhase::kStale : schema_.replica->phase;
@@ -163,6 +164,12 @@ class ProcedureRun {
     using Kind = WriteItem::Kind;
     if (replica_ && surroundings_->site_is_drained && write.kind != Kind::kCheck)
       return Fail({Errc::kUnavailable, "this site is drained: write to the table at another site", Effect::kNone});
+    if (replica_ && surroundings_->site_is_removed && write.kind != Kind::kCheck) {
+      return Fail(
+          {Errc::kUnavailable,
+           "another site has removed this one, so writes to the table would not reach it: see dynamoctl site status",
+           Effect::kNone});
+    }
     const Result<StoredItem> old = DecodeStoredItem(ValueAt(key));
     if (!old) return Fail(old.error());
     const Result<bool> allowed = IsAllowed(write, *old);

@@ -29,6 +29,8 @@ struct Surroundings {
   uint64_t life = 0;  // Random for each start of the node (rule G17).
   uint64_t outbox_bytes_max = UINT64_MAX;
   bool site_is_drained = false;
+  bool site_is_removed = false;
+  bool replicas_are_lost = false;  // See Sites::replicas_lost.
 
   // What the senders of a replica have to know.
   struct ReplicaNews {

@@ -12,26 +12,12 @@
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
 #include "node/core/transfer/coverage.h"
+#include "node/core/version/ordered_bucket.h"
 
 namespace dynamo {
 namespace {
 
 std::set<NodeId> NodesOf(const DeclaredLoss& loss) { return {loss.nodes.begin(), loss.nodes.end()}; }
-
-Status CheckLoss(const Topology& topology, const DeclaredLoss& loss) {
-  const auto invalid = [](std::string why) -> Status { return Fail(Errc::kInvalidArgument, std::move(why)); };
-  if (loss.cluster != topology.cluster) {
-    return invalid(fmt::format("the cluster id must match this cluster, {}", ToString(topology.cluster)));
-  }
-  if (loss.nodes.empty()) return invalid("list the members whose disks are lost");
-  if (loss.by.size() > LossRecord::kByBytesMax) {
-    return invalid(fmt::format("the name of the administrator is longer than {} bytes", LossRecord::kByBytesMax));
-  }
-  for (const NodeId node : loss.nodes) {
-    if (topology.Find(node) == nullptr) return invalid("node " + ToString(node) + " is not a member");
-  }
-  return {};
-}
 
 void Record(Topology& next, LossRecord::Kind kind, const DeclaredLoss& loss, std::vector<PartitionId> partitions) {
   const std::set<NodeId> nodes = NodesOf(loss);
@@ -69,6 +55,19 @@ void ChooseSurvivingVoters(Topology& next) {
   next.voters = ChooseVoters(left);
 }
 
+// Rule G19.
+bool SharedTablesLoseChanges(const Topology& topology, const std::vector<PartitionId>& partitions) {
+  const BucketType* const tables = topology.FindType(kTablesType);
+  if (tables == nullptr || !tables->consistent() || topology.sites.ListOf(kTablesType).size() == 1) return false;
+  PreferenceLists now(std::make_shared<const Topology>(topology)), target(AfterChange(topology));
+  return std::ranges::any_of(partitions, [&](PartitionId partition) {
+    const consistent::Majorities majorities =
+        consistent::MajoritiesOf(now.For(partition, PlacedBy(*tables)).owners,
+                                 target.For(partition, PlacedBy(*tables)).owners, NotWaitedFor(topology, partition));
+    return majorities.after_loss;
+  });
+}
+
 uint64_t Fingerprint(std::string_view kind, const DeclaredLoss& loss, const std::vector<PartitionId>& partitions) {
   Bytes words;
   ByteWriter out(&words);
@@ -80,6 +79,21 @@ uint64_t Fingerprint(std::string_view kind, const DeclaredLoss& loss, const std:
 }
 
 }  // namespace
+
+Status CheckLoss(const Topology& topology, const DeclaredLoss& loss) {
+  const auto invalid = [](std::string why) -> Status { return Fail(Errc::kInvalidArgument, std::move(why)); };
+  if (loss.cluster != topology.cluster) {
+    return invalid(fmt::format("the cluster id must match this cluster, {}", ToString(topology.cluster)));
+  }
+  if (loss.nodes.empty()) return invalid("list the members whose disks are lost");
+  if (loss.by.size() > LossRecord::kByBytesMax) {
+    return invalid(fmt::format("the name of the administrator is longer than {} bytes", LossRecord::kByBytesMax));
+  }
+  for (const NodeId node : loss.nodes) {
+    if (topology.Find(node) == nullptr) return invalid("node " + ToString(node) + " is not a member");
+  }
+  return {};
+}
 
 std::vector<PartitionId> PartitionsLostWith(const Topology& topology, const std::set<NodeId>& nodes) {
   const std::set<uint32_t> ns = NsInUse(topology);
@@ -93,6 +107,25 @@ std::vector<PartitionId> PartitionsLostWith(const Topology& topology, const std:
     if (!whole) lost.push_back(partition);
   }
   return lost;
+}
+
+Status CheckOthersHaveAll(const Topology& topology, NodeId node, const std::set<NodeId>& intact) {
+  PreferenceLists lists(std::make_shared<const Topology>(topology));
+  for (const auto& [name, type] : topology.types) {
+    if (type.deleted()) continue;
+    for (PartitionId partition = 0; partition < topology.partitions; ++partition) {
+      const PreferenceList& list = lists.For(partition, PlacedBy(type));
+      if (!list.Owns(node)) continue;
+      if (list.owners.size() == 1)
+        return Fail(Errc::kConflict, fmt::format("partition {} of bucket type {} has no other owner", partition, name));
+      for (const NodeId owner : list.owners) {
+        if (owner == node || intact.contains(owner)) continue;
+        return Fail(Errc::kConflict, fmt::format("partition {} needs its owner {}, which is down or has lost data, too",
+                                                 partition, topology.Find(owner)->name));
+      }
+    }
+  }
+  return {};
 }
 
 Result<Applied> Apply(Topology& next, const ForceTopology& change) {
@@ -131,7 +164,8 @@ Result<Applied> Apply(Topology& next, const AcceptLoss& change) {
     if (!next.HasMoved(partition) && !known) waiting.push_back(partition);
   }
   if (waiting.empty()) return Applied::kUnchanged;
-  Record(next, LossRecord::Kind::kAcceptedLoss, change.loss, std::move(waiting));
+  Record(next, LossRecord::Kind::kAcceptedLoss, change.loss, waiting);
+  if (change.may_mark_replicas && SharedTablesLoseChanges(next, waiting)) next.sites.replicas_lost = true;
   return Applied::kChanged;
 }
 

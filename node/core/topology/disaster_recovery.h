@@ -23,6 +23,9 @@ struct DeclaredLoss {
   uint64_t at_ms = 0;         // Since 1970. Ignored when requests are compared.
 };
 
+// kInvalidArgument: another cluster, no such member, or none given.
+Status CheckLoss(const Topology& topology, const DeclaredLoss& loss);
+
 // Starts a new topology generation, which is ordered after all epochs of the old one, with voters chosen from the nodes
 // that are not lost. It is not decided by a vote: TopologyConsensus asks all other members instead. The lost members
 // keep their tokens until they are replaced or the ring is rebalanced. A change in progress continues.
@@ -35,6 +38,8 @@ struct ForceTopology {
 struct AcceptLoss {
   DeclaredLoss loss;
   std::vector<PartitionId> partitions;
+  // Set by the node: all members can read Sites::replicas_lost. The loss must be accepted even if one cannot.
+  bool may_mark_replicas = false;
 };
 
 // Both modify `next` and return true, or return false if nothing has to change.
@@ -64,6 +69,10 @@ struct PartitionWait {
 };
 // In ring order, without partitions that can proceed.
 std::vector<PartitionWait> WaitsOf(const Topology& topology, const std::function<bool(NodeId)>& is_up);
+
+// Whether the data of `node` can be given up: each of its partitions has other owners, and all of them are `intact`.
+// kConflict: the message names a partition that could lose data.
+Status CheckOthersHaveAll(const Topology& topology, NodeId node, const std::set<NodeId>& intact);
 
 // Returns the partitions for which, with some N in use, all owners are among `nodes`.
 std::vector<PartitionId> PartitionsLostWith(const Topology& topology, const std::set<NodeId>& nodes);

@@ -84,6 +84,16 @@ Status Stage(Topology& next, const ChangeMembers& change) {
   return {};
 }
 
+void GrowConsistentTypes(Topology& next, size_t members) {
+  for (auto& [name, type] : next.types) {
+    if (type.n_wanted == 0 || type.deleted()) continue;
+    const uint32_t n_val = ConsistentNFor(members, type.n_wanted);
+    if (n_val <= type.n_val) continue;
+    type.n_next = n_val;
+    type.n_since = next.version.epoch + 1;
+  }
+}
+
 // Chooses voters among the members that stay; if all members leave or join, keeps the current ones.
 void RechooseVoters(Topology& next) {
   std::vector<NodeId> voters = ChooseVoters(next.members, /*moving=*/!next.pending.empty());
@@ -183,6 +193,7 @@ void EndChangeIfDone(Topology& next) {
     next.moved.clear();
     for (auto& [name, type] : next.types) {
       if (type.n_next != 0) type.n_val = std::exchange(type.n_next, 0);
+      if (type.n_val >= type.n_wanted) type.n_wanted = 0;
     }
     for (Member& member : next.members) {
       if (member.state == MemberState::kJoining) member.state = MemberState::kNormal;
@@ -206,6 +217,7 @@ Result<Applied> Apply(Topology& next, const ChangeMembers& change) {
     return Fail(Errc::kInvalidArgument, fmt::format("{} partitions are too few for {} members: each needs at least one",
                                                     next.partitions, takers));
   }
+  if (!change.join.empty()) GrowConsistentTypes(next, takers);
   auto placement = PlaceTokens(next.members, next.partitions, next.LargestN(), next.current);
   if (!placement) return Fail(std::move(placement.error()));
   const bool rebalance = change.join.empty() && change.leave.empty() && change.capacity.empty();

@@ -18,11 +18,17 @@
 namespace dynamo {
 
 // All staged changes are applied as one. Without any, the ring is rebalanced.
+// A join also raises the N of each consistent type that wants more copies than it has.
 struct ChangeMembers {
   std::vector<Member> join;  // Their `state` is ignored.
   std::vector<NodeId> leave;
   std::map<NodeId, uint32_t> capacity;
 };
+
+// The largest odd N up to `wanted` for so many members.
+inline uint32_t ConsistentNFor(size_t members, uint32_t wanted) {
+  return members >= wanted ? wanted : static_cast<uint32_t>(members - 1) | 1;
+}
 
 // Replaces a member whose disk is lost; the old disk is rejected from then on. `with` gets exactly its tokens, and its
 // capacity and zone unless it has its own. While another change is in progress, only a replacement that is still

@@ -30,9 +30,25 @@ Status CheckNotRestoredFrom(const Sites& sites, const std::string& type, const s
   if (sharing.paired.contains(site) || !sharing.restored_from.contains(sites.others.at(site).cluster)) return {};
   return Fail(
       Errc::kConflict,
-      fmt::format("bucket type {0} was restored here from a backup of site {1}, and its copies would count as "
+      fmt::format("bucket type {0} has copies here from a backup of site {1}, which would count as "
                   "new writes there: delete its keys and the type here, or create a new site, and let site {1} seed it",
                   type, site));
+}
+
+// Rule 15, for the data that the type would receive from `site`.
+Status CheckNotRestoredThere(const Topology& topology, const std::string& type, const std::string& site,
+                             const TypeThere& theirs) {
+  const Sites& sites = topology.sites;
+  const Sharing& sharing = sites.types.at(type);
+  if (sharing.paired.contains(site)) return {};
+  for (const std::string& origin : sites.ListOf(type)) {
+    const ClusterId cluster = origin == sites.name ? topology.cluster : sites.others.at(origin).cluster;
+    if (!theirs.restored_from.contains(cluster)) continue;
+    return Fail(Errc::kConflict, fmt::format("bucket type {0} has copies at site {1} from a backup of site {2}, which "
+                                             "would count as new writes there: share a new type, or create a new site",
+                                             type, site, origin));
+  }
+  return {};
 }
 
 // Rule 12: a type without history pairs with one whole list.
@@ -40,7 +56,19 @@ void Relist(SiteNames listed, Sharing* sharing) {
   if (listed == sharing->listed) return;
   std::erase_if(sharing->paired,
                 [&](const std::string& site) { return !sharing->has_history || !listed.contains(site); });
+  std::erase_if(sharing->removed_by, [&](const std::string& site) { return !listed.contains(site); });
   sharing->listed = std::move(listed);
+}
+
+void BeginSeeding(Sites& sites, const ChangeSites& wanted) {
+  Sharing& sharing = sites.types.at(wanted.type);
+  const bool is_first_share = sharing.listed.empty();
+  if (is_first_share) sharing.awaits_seed = !wanted.has_keys;
+  if (!sharing.has_history || sharing.awaits_seed) sites.unseeded.insert(wanted.type);
+}
+
+void EndSeeding(Sites& sites, const std::string& type) {
+  if (sites.unseeded.erase(type) > 0) sites.types.at(type).awaits_seed = false;
 }
 
 Status AddSite(Topology& next, const ChangeSites& wanted) {
@@ -68,8 +96,7 @@ Status AddSite(Topology& next, const ChangeSites& wanted) {
 }
 
 Status PrepareType(Topology& next, const std::string& name) {
-  if (name == kTablesType && !next.types.contains(name))
-    return Apply(next, CreationOfTablesType(next)).map([](Applied) {});
+  if (name == kTablesType && !next.types.contains(name)) return Apply(next, CreationOfTablesType()).map([](Applied) {});
   const BucketType* const type = next.FindType(name);
   if (type == nullptr) return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}': create it first", name));
   if (type->consistent() == (name == kTablesType)) return {};
@@ -111,7 +138,7 @@ Status ShareType(Topology& next, const ChangeSites& wanted) {
     if (Status apart = CheckNotRestoredFrom(sites, wanted.type, site); !apart) return apart;
     other->second.since = next.version.epoch + 1;
   }
-  if (!sharing.has_history && wanted.type != kTablesType) sites.unseeded.insert(wanted.type);
+  if (wanted.type != kTablesType) BeginSeeding(sites, wanted);
   Relist(std::move(listed), &sharing);
   return {};
 }
@@ -130,7 +157,7 @@ Status RemoveSite(Sites& sites, const ChangeSites& wanted) {
         type != kTablesType && listed.size() == 1 && sharing.paired.empty() && sharing.removed.empty();
     if (listed.erase(wanted.site) > 0 && !is_untouched) sharing.removed.insert(wanted.site);
     has_shared |= sharing.removed.contains(wanted.site);
-    if (listed.empty()) sites.unseeded.erase(type);
+    if (listed.empty()) EndSeeding(sites, type);
     Relist(std::move(listed), &sharing);
   }
   if (sites.TypesWith(wanted.site).empty() && sites.stale_for.erase(wanted.site) > 0)
@@ -158,19 +185,29 @@ Status ApplyNote(Topology& next, const NoteOfSites& note) {
     if (note.restored_from && std::ranges::none_of(sharing.paired, is_origin))
       sharing.restored_from.insert(note.restored_from);
   }
-  for (const std::string& type : note.seeded) sites.unseeded.erase(type);
+  for (const std::string& type : note.seeded) EndSeeding(sites, type);
+  if (note.replicas_marked) sites.replicas_lost = false;
   if (note.site.empty()) return {};
   if (Status known = CheckKnownSite(sites, note.site, note.cluster); !known) return known;
+  for (const std::string& type : note.removed_from) {
+    if (sites.Lists(type, note.site)) sites.types.at(type).removed_by.insert(note.site);
+  }
   sites.others[note.site].cluster = note.cluster;
   for (const std::string& type : sites.TypesWith(note.site)) {
     if (note.stale && !sites.IsStaleFor(note.site)) {
       sites.stale = true;
       sites.stale_for.insert(note.site);
     }
-    if (sites.stale || type == kTablesType || !CheckPairing(next, type, note.site, note.types)) continue;
+    if (sites.stale || type == kTablesType || !note.types.contains(type)) continue;
     Sharing& sharing = sites.types[type];
-    sharing.paired.insert(note.site);
-    sharing.has_history |= sharing.paired == sharing.listed;
+    if (CheckPairing(next, type, note.site, note.types)) {
+      sharing.paired.insert(note.site);
+      sharing.has_history |= sharing.paired == sharing.listed;
+    }
+    if (!sharing.paired.contains(note.site)) continue;
+    // Rule 15.
+    const std::set<ClusterId>& origins = note.types.at(type).restored_from;
+    sharing.restored_from.insert(origins.begin(), origins.end());
   }
   return {};
 }
@@ -239,6 +276,7 @@ Status CheckPairing(const Topology& topology, const std::string& type, const std
     return refuse(fmt::format(
         "was shared or restored before, both here and at site {}, so deleted data could return: create a new site",
         site));
+  if (Status apart = CheckNotRestoredThere(topology, type, site, theirs); !apart) return apart;
   return CheckNotRestoredFrom(topology.sites, type, site);
 }
 
@@ -247,7 +285,7 @@ Status CheckKnownSite(const Sites& sites, const std::string& site, ClusterId clu
   if (other == sites.others.end())
     return Fail(Errc::kConflict,
                 fmt::format("the other site has not added site {0}: run dynamoctl site add {0} there", site));
-  if (other->second.removed()) return RemovedForGood(sites, site);
+  if (other->second.removed()) return Fail(RemovedForGood(sites, site).value().WithCode(Errc::kWrongCluster));
   if (!other->second.cluster || other->second.cluster == cluster) return {};
   return Fail(Errc::kConflict,
               fmt::format("site {} knows site {} as cluster {}: a new cluster needs a certificate with a new name",

@@ -15,6 +15,8 @@ struct ChangeSites {
   // Set by the node, for the first kAdd.
   std::string own_name = {};
   Bytes context_secret = {};
+  // Set by the node, for kShare: this site has keys of the type, and so goes on serving it while it is seeded.
+  bool has_keys = false;
 };
 
 // The policy and the datatype, in which sites must agree.
@@ -25,6 +27,7 @@ struct TypeThere {
   uint32_t kind = 0;
   SiteNames sites;
   bool may_pair = false;  // It has no history, or has paired with this site.
+  std::set<ClusterId> restored_from = {};
 };
 using TypesThere = std::map<std::string, TypeThere>;
 
@@ -34,10 +37,12 @@ struct NoteOfSites {
   std::string site = {};
   ClusterId cluster = {};
   TypesThere types = {};
-  bool stale = false;                   // Instead, `site` has shown that this one is stale.
-  std::set<std::string> restored = {};  // Or these types are about to be restored.
-  std::set<std::string> seeded = {};    // All sites of these types have sent their earlier data.
-  ClusterId restored_from = {};         // With `restored`: the cluster of the backup, if that is another one.
+  bool stale = false;                       // Instead, `site` has shown that this one is stale.
+  std::set<std::string> restored = {};      // Or these types are about to be restored.
+  std::set<std::string> seeded = {};        // All sites of these types have sent their earlier data.
+  ClusterId restored_from = {};             // With `restored`: the cluster of the backup, if that is another one.
+  std::set<std::string> removed_from = {};  // `site` has removed this one from these types.
+  bool replicas_marked = false;             // Ends Sites::replicas_lost.
 };
 
 // kInvalidArgument; kNotFound: no such site or type; kConflict: the request breaks rule 11, 12 or 15.
@@ -48,7 +53,11 @@ uint64_t FingerprintOf(const ChangeSites& wanted);
 // kConflict: why the two sites cannot pair for a type that lists `site`, or cannot reap it.
 Status CheckPairing(const Topology& topology, const std::string& type, const std::string& site,
                     const TypesThere& there);
-// kConflict: the site is unknown, was removed, or is bound to another cluster. Both sites show the message.
+// kWrongCluster: the site was removed. kConflict: it is unknown, or is bound to another cluster. Both sites show the
+// message.
 Status CheckKnownSite(const Sites& sites, const std::string& site, ClusterId cluster);
+inline bool IsRefusalOfSite(const Error& error) {
+  return error.code == Errc::kConflict || error.code == Errc::kWrongCluster;
+}
 
 }  // namespace dynamo

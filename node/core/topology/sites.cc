@@ -89,19 +89,43 @@ Error StaleSite(const std::string& name, const SiteNames& stale_for) {
                       name, others)};
 }
 
+bool Sites::IsRemovedFrom(const std::string& type) const {
+  const auto found = types.find(type);
+  return found != types.end() && !found->second.removed_by.empty();
+}
+
 Status Sites::CheckReadable(const std::string& type) const {
-  return IsStale(type) ? Fail(StaleSite(name, stale_for)) : Status();
+  if (IsStale(type)) return Fail(StaleSite(name, stale_for));
+  if (!unseeded.contains(type) || !types.at(type).awaits_seed) return {};
+  return Fail({Errc::kUnavailable,
+               fmt::format("site {} has not yet received the other sites' data of bucket type {}: use another site, or "
+                           "wait with dynamoctl site status --wait",
+                           name, type),
+               Effect::kNone});
 }
 
 Status Sites::CheckWritable(const std::string& type) const {
-  if (!drained || SharingOf(type) == nullptr) return CheckReadable(type);
+  const Sharing* const sharing = SharingOf(type);
+  if (sharing == nullptr) return {};
+  if (!sharing->removed_by.empty()) {
+    return Fail(
+        {Errc::kUnavailable,
+         fmt::format("site {0} has removed site {1} from bucket type {2}, so writes would not reach it: write at "
+                     "another site, or go on without it after dynamoctl site remove {0} --type {2}",
+                     *sharing->removed_by.begin(), name, type),
+         Effect::kNone});
+  }
+  if (!drained) return CheckReadable(type);
   return Fail({Errc::kUnavailable,
                fmt::format("site {} is drained: write to bucket type {} at another site", name, type), Effect::kNone});
 }
 
 std::string_view Sites::StateOf(const std::string& type) const {
   if (SharingOf(type) == nullptr) return "";
-  return IsStale(type) ? "stale" : unseeded.contains(type) ? "seeding" : drained ? "drained" : "";
+  if (IsStale(type)) return "stale";
+  if (IsRemovedFrom(type)) return "removed";
+  if (unseeded.contains(type)) return "seeding";
+  return drained ? "drained" : "";
 }
 
 Status Sites::CheckFitForBackup() const {
@@ -178,6 +202,28 @@ void Sites::DecodeDetailsFrom(ByteReader& in) {
       if (!sharing.restored_from.empty() && cluster <= *sharing.restored_from.rbegin()) in.Invalidate();
       sharing.restored_from.insert(cluster);
     }
+  }
+}
+
+bool Sites::HasRefusals() const {
+  const auto refuses = [](const auto& type) { return type.second.awaits_seed || !type.second.removed_by.empty(); };
+  return replicas_lost || std::ranges::any_of(types, refuses);
+}
+
+void Sites::EncodeRefusalsTo(ByteWriter& out) const {
+  out.U8(replicas_lost ? 1 : 0);
+  for (const auto& [type, sharing] : types) {
+    out.U8(sharing.awaits_seed ? 1 : 0);
+    out.Varint(sharing.removed_by.size());
+    for (const std::string& site : sharing.removed_by) out.String(site);
+  }
+}
+
+void Sites::DecodeRefusalsFrom(ByteReader& in) {
+  replicas_lost = ReadFlag(in);
+  for (auto& [type, sharing] : types) {
+    sharing.awaits_seed = ReadFlag(in);
+    ReadByName(in, [list = &sharing.removed_by](const std::string& site) { list->insert(site); });
   }
 }
 

@@ -27,9 +27,13 @@ struct Sharing {
   SiteNames listed, paired, removed;
   // The type may hold copies of what other sites have deleted since. Only then is its data exchanged (rule 12).
   bool has_history = false;
-  // The other clusters whose backups were restored into the type before it was shared with them. The copies have new
-  // versions, so they would count as further writes there (rule 15).
+  // The other clusters whose backups were restored into the type, here or at a paired site, before it was shared with
+  // them. The copies have new versions, so they would count as further writes there (rule 15).
   std::set<ClusterId> restored_from = {};
+  // The type is unseeded, and had no keys here when it was shared. So it serves no client.
+  bool awaits_seed = false;
+  // The listed sites that have removed this one from the type. So it takes no writes.
+  SiteNames removed_by = {};
 
   bool FlowsWith(const std::string& site) const { return has_history && paired.contains(site); }
   friend bool operator==(const Sharing&, const Sharing&) = default;
@@ -46,6 +50,8 @@ struct Sites {
   std::set<std::string> unseeded = {};
   // The sites that have shown this one to be stale, which then concerns only their types. Empty: all sites.
   SiteNames stale_for = {};
+  // Tables have lost changes, and not all replicas of global tables are marked as stale yet (rule G19).
+  bool replicas_lost = false;
 
   // nullptr: the type lists no other site. Or it is that of tables, whose list only says where replicas may be.
   const Sharing* SharingOf(const std::string& type) const;
@@ -61,10 +67,14 @@ struct Sites {
   // This site is stale for one of the type's sites.
   bool IsStale(const std::string& type) const;
 
-  // kUnavailable: the type is shared, and this site is stale or, for a write, drained.
+  // A site that shares the type, also that of tables, has removed this one.
+  bool IsRemovedFrom(const std::string& type) const;
+
+  // kUnavailable: the type is shared, and this site is stale or awaits its seed; for a write also drained or removed.
   Status CheckReadable(const std::string& type) const;
   Status CheckWritable(const std::string& type) const;
-  // The first that applies of "stale", "seeding" and "drained". Empty if none does, or if the type is not shared.
+  // The first that applies of "stale", "removed", "seeding" and "drained". Empty if none does, or if the type is not
+  // shared.
   std::string_view StateOf(const std::string& type) const;
   // kConflict: a backup would have deleted data, or only a part of the data of other sites.
   Status CheckFitForBackup() const;
@@ -75,6 +85,10 @@ struct Sites {
   bool HasDetails() const;
   void EncodeDetailsTo(ByteWriter& out) const;
   void DecodeDetailsFrom(ByteReader& in);
+  // Likewise `awaits_seed`, `removed_by` and `replicas_lost`.
+  bool HasRefusals() const;
+  void EncodeRefusalsTo(ByteWriter& out) const;
+  void DecodeRefusalsFrom(ByteReader& in);
   friend bool operator==(const Sites&, const Sites&) = default;
 };
 

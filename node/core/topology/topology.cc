@@ -7,6 +7,7 @@
 #include <set>
 
 #include "node/core/ring/token_assignment.h"
+#include "node/core/version/ordered_bucket.h"
 
 namespace dynamo {
 namespace {
@@ -60,10 +61,15 @@ Status CheckSpec(const ClusterSpec& spec) {
 std::map<std::string, BucketType> FirstTypes(uint32_t n_val) {
   const BucketType siblings{.policy = ConflictPolicy::kSiblings, .n_val = n_val};
   const BucketType lww{.policy = ConflictPolicy::kLastWriterWins, .n_val = n_val};
-  return {{"default", lww}, {"siblings", siblings}, {"lww", lww}};
+  return {{std::string(kDefaultType), lww}, {"siblings", siblings}, {"lww", lww}};
 }
 
 }  // namespace
+
+uint32_t ImpliedWantedN(std::string_view name, const BucketType& type) {
+  const bool n_is_as_created = type.n_next == 0 && type.n_since == type.life_since;
+  return name == kTablesType && type.consistent() && type.n_val == 1 && n_is_as_created ? BucketType{}.n_val : 0;
+}
 
 const Member* Topology::Find(NodeId id) const {
   const auto found = std::lower_bound(members.begin(), members.end(), id,
@@ -109,6 +115,13 @@ const BucketType* Topology::FindType(const std::string& name) const {
 bool Topology::NeedsFormat9() const {
   const auto was_deleted = [](const auto& entry) { return entry.second.deleted() || entry.second.life_since != 0; };
   return std::ranges::any_of(types, was_deleted) || sites.HasDetails();
+}
+
+bool Topology::NeedsFormat10() const {
+  const auto is_stated = [](const auto& entry) {
+    return entry.second.n_wanted != ImpliedWantedN(entry.first, entry.second);
+  };
+  return std::ranges::any_of(types, is_stated) || sites.HasRefusals();
 }
 
 bool Topology::HasConsistentTypes() const {

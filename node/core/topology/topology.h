@@ -43,6 +43,8 @@ struct BucketType {
   uint64_t deleted_at = 0;
   // The epoch that created the type again after a deletion; 0: this is its first life.
   uint64_t life_since = 0;
+  // The N to which a consistent type grows as members join; 0: it has the N that was chosen for it.
+  uint32_t n_wanted = 0;
 
   bool deleted() const { return deleted_at != 0; }
   bool consistent() const { return policy == ConflictPolicy::kConsistent; }
@@ -52,6 +54,11 @@ struct BucketType {
   friend bool operator==(const BucketType&, const BucketType&) = default;
 };
 
+// The wanted N in the formats that do not store it. The first table of a small cluster has made `tables` with one copy.
+uint32_t ImpliedWantedN(std::string_view name, const BucketType& type);
+
+// The bucket type of requests that name none.
+inline constexpr std::string_view kDefaultType = "default";
 inline constexpr size_t kVotersMax = 7;
 inline constexpr size_t kTypesMax = 256;
 
@@ -139,6 +146,8 @@ struct Topology {
   bool HasConsistentTypes() const;
   // A type was ever deleted, or the sites have details that format 8 lacks.
   bool NeedsFormat9() const;
+  // It has something that release 0.3.0 cannot read: a wanted N that is not implied, or a refusal of the sites.
+  bool NeedsFormat10() const;
 
   friend bool operator==(const Topology&, const Topology&) = default;
 };
@@ -154,8 +163,8 @@ struct ClusterSpec {
   Sites sites = {};
 };
 
-// Returns the first topology (generation 1, epoch 1) of a new cluster, with the bucket types `default` (lww, like
-// Riak's allow_mult=false), `siblings` and `lww`. kInvalidArgument: no cluster id, no context secret, no members,
+// Returns the first topology (generation 1, epoch 1) of a new cluster, with the bucket types `default` (see
+// allow_mult.h), `siblings` and `lww`. kInvalidArgument: no cluster id, no context secret, no members,
 // missing or duplicate ids or names, a member that is not kNormal, an invalid number of partitions, fewer partitions
 // than members, capacity 0, or N 0.
 Result<Topology> CreateTopology(const ClusterSpec& spec);
@@ -171,7 +180,7 @@ std::vector<uint32_t> PartitionsWithOtherOwners(const Topology& before, const To
 // The encoding is canonical: a version byte, 8 bytes XXH3-64 of everything after them, then the fields in order; a map
 // is one member index per token. The version is 1, or 2 with operations, 3 while members change or after a cancelled
 // operation, 4 after any loss, 5 once any N has changed, 6 with a type of counters or sets, 7 with a consistent type,
-// 8 at a site, 9 if NeedsFormat9.
+// 8 at a site, 9 if NeedsFormat9, 10 if NeedsFormat10.
 Bytes EncodeTopology(const Topology& topology);
 // kCorrupt: malformed, or a violated invariant.
 Result<Topology> DecodeTopology(std::string_view encoded);

@@ -19,6 +19,7 @@ constexpr uint8_t kWithDataTypes = 6;
 constexpr uint8_t kWithConsistentTypes = 7;
 constexpr uint8_t kWithSites = 8;
 constexpr uint8_t kWithLives = 9;
+constexpr uint8_t kWithWantedN = 10;
 constexpr size_t kHeaderBytes = 1 + 8;
 
 void WriteMap(ByteWriter& out, const Topology& topology, const TokenMap& map) {
@@ -67,6 +68,7 @@ void WriteOperations(ByteWriter& out, const std::vector<TopologyOperation>& oper
 }
 
 uint8_t FormatOf(const Topology& topology) {
+  if (topology.NeedsFormat10()) return kWithWantedN;
   if (topology.NeedsFormat9()) return kWithLives;
   if (!topology.sites.name.empty()) return kWithSites;
   if (topology.HasConsistentTypes()) return kWithConsistentTypes;
@@ -140,6 +142,12 @@ void WriteLivesOfTypes(ByteWriter& out, const Topology& topology) {
     out.Varint(type.life_since);
   }
   topology.sites.EncodeDetailsTo(out);
+}
+
+// Fields added in format 10.
+void WriteWantedNs(ByteWriter& out, const Topology& topology) {
+  for (const auto& [name, type] : topology.types) out.Varint(type.n_wanted);
+  topology.sites.EncodeRefusalsTo(out);
 }
 
 // Reads an enumerator in [1, last]; any other value makes the reader fail.
@@ -313,6 +321,15 @@ void ReadLivesOfTypes(ByteReader& in, Topology* topology) {
   topology->sites.DecodeDetailsFrom(in);
 }
 
+void ReadWantedNs(ByteReader& in, Topology* topology) {
+  for (auto& [name, type] : topology->types) type.n_wanted = ReadVarint32(in, 0);
+  topology->sites.DecodeRefusalsFrom(in);
+}
+
+void ImplyWantedNs(std::map<std::string, BucketType>* types) {
+  for (auto& [name, type] : *types) type.n_wanted = ImpliedWantedN(name, type);
+}
+
 // N changes only while partitions move.
 bool NsHold(const Topology& topology) {
   return std::ranges::all_of(topology.types, [&](const auto& entry) {
@@ -371,6 +388,7 @@ Bytes EncodeTopology(const Topology& topology) {
   if (format >= kWithDataTypes) WriteDataTypes(out, topology.types);
   if (format >= kWithSites) topology.sites.EncodeTo(out);
   if (format >= kWithLives) WriteLivesOfTypes(out, topology);
+  if (format >= kWithWantedN) WriteWantedNs(out, topology);
 
   Bytes encoded;
   ByteWriter whole(&encoded);
@@ -385,9 +403,9 @@ Result<Topology> DecodeTopology(std::string_view encoded) {
   const uint8_t version = in.U8();
   const uint64_t checksum = in.U64();
   if (!in.ok()) return Fail(Errc::kCorrupt, "the topology is truncated");
-  if (version < kWithoutOperations || version > kWithLives) {
+  if (version < kWithoutOperations || version > kWithWantedN) {
     return Fail(Errc::kCorrupt, fmt::format("the topology has format {}, but this version reads {} to {}", version,
-                                            kWithoutOperations, kWithLives));
+                                            kWithoutOperations, kWithWantedN));
   }
   if (checksum != Checksum64(encoded.substr(kHeaderBytes)))
     return Fail(Errc::kCorrupt, "the topology's checksum is wrong");
@@ -411,6 +429,11 @@ Result<Topology> DecodeTopology(std::string_view encoded) {
   if (version >= kWithDataTypes) ReadDataTypes(in, &topology.types);
   if (version >= kWithSites) topology.sites = Sites::DecodeFrom(in);
   if (version >= kWithLives) ReadLivesOfTypes(in, &topology);
+  if (version >= kWithWantedN) {
+    ReadWantedNs(in, &topology);
+  } else {
+    ImplyWantedNs(&topology.types);
+  }
   // The encoding is canonical.
   if (!in.at_end() || FormatOf(topology) != version) return Fail(Errc::kCorrupt, "the topology is malformed");
   if (!InvariantsHold(topology))

@@ -14,7 +14,20 @@ namespace dynamo {
 namespace {
 
 constexpr size_t kTypeNameBytesMax = 64;
+constexpr uint32_t kConsistentNMax = 7;
 constexpr std::string_view kNameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
+
+size_t OwnersIn(const TokenMap& map) { return std::set(map.owners().begin(), map.owners().end()).size(); }
+
+bool IsConsistentN(uint32_t n_val) { return n_val % 2 == 1 && n_val <= kConsistentNMax; }
+
+// The type as it is created now. An invalid N stays, for CheckConsistentTypes to name.
+BucketType Fitted(const Topology& topology, BucketType type) {
+  if (!type.consistent() || !IsConsistentN(type.n_val)) return type;
+  const uint32_t n_val = ConsistentNFor(OwnersIn(topology.current), type.n_val);
+  if (n_val < type.n_val) type.n_wanted = std::exchange(type.n_val, n_val);
+  return type;
+}
 
 Status CheckN(const Topology& current, uint32_t n_val) {
   if (n_val >= 1 && n_val <= current.partitions) return {};
@@ -48,7 +61,7 @@ Status CheckSame(const std::string& name, const BucketType& there, const BucketT
                                                 "another type, or delete this one if it has no keys",
                                                 name, Describe(there.datatype)));
   }
-  if (there.n_val != wanted.n_val) {
+  if (there.n_val != wanted.n_val && there.n_wanted != wanted.n_val) {
     return Fail(
         Errc::kUnsupported,
         fmt::format("bucket type {} exists with N = {}: to change N, use dynamoctl type change, which moves data", name,
@@ -71,7 +84,7 @@ Result<Applied> CreateAgain(Topology& next, const CreateBucketType& wanted) {
   if (wanted.after_deletion != type.deleted_at)
     return Fail(Errc::kConflict, fmt::format("bucket type {} has just been deleted: repeat the request", wanted.name));
   if (Status idle = CheckIdle(next); !idle && !TakesLeftovers(next, wanted)) return Fail(std::move(idle.error()));
-  type = wanted.type;
+  type = Fitted(next, wanted.type);
   // Replicas refuse the writes that were sent in the earlier life.
   type.life_since = type.n_since = next.version.epoch + 1;
   // The sites that were removed from the name stay so, since they may still send the earlier life's data.
@@ -86,12 +99,11 @@ tl::unexpected<Error> NoSuchType(const std::string& name) {
 
 }  // namespace
 
-CreateBucketType CreationOfTablesType(const Topology& topology) {
-  return {kTablesType, {ConflictPolicy::kConsistent, topology.MemberIds().size() < 3 ? 1u : 3u}};
-}
+CreateBucketType CreationOfTablesType() { return {kTablesType, {ConflictPolicy::kConsistent}}; }
 
 bool TakesLeftovers(const Topology& topology, const CreateBucketType& wanted) {
-  const BucketType &deleted = topology.types.at(wanted.name), &type = wanted.type;
+  const BucketType& deleted = topology.types.at(wanted.name);
+  const BucketType type = Fitted(topology, wanted.type);
   // Once the new type is shared, a tombstone would delete the other site's value.
   const bool may_be_shared = !topology.sites.name.empty() && !type.consistent();
   return !may_be_shared && deleted.policy == type.policy && deleted.datatype == type.datatype &&
@@ -131,11 +143,16 @@ Result<Applied> Apply(Topology& next, const CreateBucketType& wanted) {
         Errc::kInvalidArgument,
         fmt::format("there are already {} bucket types, the maximum; the names of deleted types count", kTypesMax));
   }
-  if (!next.pending.empty() && wanted.type.n_val > next.LargestN()) {
+  const BucketType type = Fitted(next, wanted.type);
+  // The join is too far advanced to bring further copies of this type.
+  if (type.n_wanted != 0 && !next.pending.empty() && ConsistentNFor(OwnersIn(next.pending), type.n_wanted) > type.n_val)
+    return Fail(Errc::kConflict,
+                NameOfChange(next) + " is adding the members for the copies of this type: wait for it");
+  if (!next.pending.empty() && type.n_val > next.LargestN()) {
     return Fail(Errc::kConflict, NameOfChange(next) + " is moving partitions for a smaller N: wait for it");
   }
   if (was_deleted) return CreateAgain(next, wanted);
-  next.types.emplace(wanted.name, wanted.type);
+  next.types.emplace(wanted.name, type);
   return Applied::kChanged;
 }
 
@@ -145,7 +162,8 @@ Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted) {
   if (Status sound = CheckN(next, wanted.n_val); !sound) return Fail(std::move(sound.error()));
   if (Status idle = CheckIdle(next); !idle) return Fail(std::move(idle.error()));
   BucketType& type = there->second;
-  if (type.n_val == wanted.n_val) return Applied::kUnchanged;
+  const bool was_to_grow = std::exchange(type.n_wanted, 0) != 0;
+  if (type.n_val == wanted.n_val) return was_to_grow ? Applied::kChanged : Applied::kUnchanged;
   type.n_next = wanted.n_val;
   type.n_since = next.version.epoch + 1;
   // The owners for both values of N are the first nodes of the same walk, so the map can stay.
@@ -154,7 +172,6 @@ Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted) {
 }
 
 Status CheckConsistentTypes(const Topology& topology) {
-  constexpr uint32_t kConsistentNMax = 7;
   for (const auto& [name, type] : topology.types) {
     if (!type.consistent() || type.deleted()) continue;
     const auto needs = [&type_name = name](std::string_view what) {
@@ -163,9 +180,9 @@ Status CheckConsistentTypes(const Topology& topology) {
     if (type.durability != BucketType::Durability::kSync) return needs("the durability sync");
     for (const bool moved : {false, true}) {
       const uint32_t n_val = type.NWhere(moved);
-      if (n_val % 2 == 0 || n_val > kConsistentNMax) return needs("an N of 1, 3, 5 or 7");
-      const auto& tokens = (moved ? topology.pending : topology.current).owners();
-      if (!tokens.empty() && std::set(tokens.begin(), tokens.end()).size() < n_val)
+      if (!IsConsistentN(n_val)) return needs("an N of 1, 3, 5 or 7");
+      const TokenMap& map = moved ? topology.pending : topology.current;
+      if (!map.empty() && OwnersIn(map) < n_val)
         return needs(fmt::format("at least {} members, as many as its N", n_val));
     }
   }

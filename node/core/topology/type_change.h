@@ -14,7 +14,8 @@
 namespace dynamo {
 
 // The name has 1 to 64 letters, digits, '-' or '_'. N is at most the number of partitions. The policy of a type with a
-// datatype is kSiblings, since only versions that are kept can be merged.
+// datatype is kSiblings, since only versions that are kept can be merged. A consistent type gets as much of its N as
+// the members allow, and the rest as members join.
 struct CreateBucketType {
   std::string name;
   BucketType type;
@@ -31,14 +32,14 @@ struct DeleteBucketType {
 // Whether the tombstones and receipts of the deleted type of that name are harmless in the new type.
 bool TakesLeftovers(const Topology& topology, const CreateBucketType& wanted);
 
-// Changes the N of a type. Other properties cannot be changed.
+// Changes the N of a type, which then no longer grows by itself. Other properties cannot be changed.
 struct ChangeBucketType {
   std::string name;
   uint32_t n_val = 3;
 };
 
 // The type that the first table, or the first share of tables, creates.
-CreateBucketType CreationOfTablesType(const Topology& topology);
+CreateBucketType CreationOfTablesType();
 
 // These modify `next` and return true, or return false if nothing has to change.
 //  kInvalidArgument  the request can never succeed;

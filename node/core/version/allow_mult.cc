@@ -11,6 +11,25 @@ uint64_t TimeOf(const Object& object, const Sibling& sibling) {
   return object.vclock.Covers(sibling.dot) ? sibling.last_modified_us : object.timestamp;
 }
 
+Object WithLatestValue(Object object) {
+  const auto latest = std::ranges::max_element(object.siblings, {}, [&object](const Sibling& sibling) {
+    return std::tuple(TimeOf(object, sibling), sibling.dot);
+  });
+  std::iter_swap(object.siblings.begin(), latest);
+  object.siblings.resize(1);
+  return object;
+}
+
+// An overwrite removes only the siblings that its coordinator has. It hides the earlier ones that were still on their
+// way there. A tombstone hides none, so the key index and reaping need not know the rule.
+Object WithoutOverwritten(Object object) {
+  const auto overwrite = object.RegisterValue();
+  if (overwrite == object.siblings.end() || overwrite->tombstone) return object;
+  std::erase_if(object.siblings,
+                [&object](const Sibling& sibling) { return TimeOf(object, sibling) < object.timestamp; });
+  return object;
+}
+
 }  // namespace
 
 uint64_t LatestTimestamp(const Object& state, const CausalContext& context) {
@@ -23,9 +42,7 @@ uint64_t LatestTimestamp(const Object& state, const CausalContext& context) {
 }
 
 Object ApplyWrite(const Object& state, CausalContext context, Write write, const ConflictRule& rule) {
-  if (rule == ConflictRule::DefaultOf(ConflictPolicy::kLastWriterWins)) {
-    return ApplyWrite(state, context, std::move(write));
-  }
+  if (rule.sets_register()) return ApplyWrite(state, context, std::move(write));
   if (rule.by_clock()) write.now_us = std::exchange(write.timestamp, 0);
   if (!rule.allow_mult) {
     context.vclock.Join(state.vclock);
@@ -34,14 +51,11 @@ Object ApplyWrite(const Object& state, CausalContext context, Write write, const
   return ApplyWrite(state, context, std::move(write));
 }
 
-Object AsRead(Object object, bool allow_mult) {
-  if (allow_mult || object.siblings.size() <= 1) return object;
-  const auto latest = std::ranges::max_element(object.siblings, {}, [&object](const Sibling& sibling) {
-    return std::tuple(TimeOf(object, sibling), sibling.dot);
-  });
-  std::iter_swap(object.siblings.begin(), latest);
-  object.siblings.resize(1);
-  return object;
+Object AsRead(Object object, const ConflictRule& rule) {
+  if (object.siblings.size() <= 1) return object;
+  if (rule.siblings_on_conflict) return WithoutOverwritten(std::move(object));
+  if (rule.allow_mult) return object;
+  return WithLatestValue(std::move(object));
 }
 
 }  // namespace dynamo

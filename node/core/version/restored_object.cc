@@ -37,11 +37,11 @@ bool IsYounger(const Object& object, const RestoreTerms& terms) {
 
 RestoredObject RestoreObject(const Object& there, const Object& backed_up, const ConflictRule& rule,
                              const RestoreTerms& terms) {
-  const Object wanted = AsRead(backed_up, rule.allow_mult);
+  const Object wanted = AsRead(backed_up, rule);
   const SiblingPointers values = ValuesIn(wanted);
   if (values.empty()) return {RestoreOutcome::kNoValue, {}};
   if (IsWrittenBy(terms.actor, there)) return {RestoreOutcome::kDone, {}};
-  const Object shown = AsRead(there, rule.allow_mult);
+  const Object shown = AsRead(there, rule);
   const SiblingPointers existing = ValuesIn(shown);
   // An owner that survived alone may lack the last writes, which the backup has.
   const bool outdated = terms.same_cluster && Dominates(HeaderOf(backed_up), HeaderOf(there));
@@ -53,7 +53,7 @@ RestoredObject RestoreObject(const Object& there, const Object& backed_up, const
   // Old copies may still arrive with hints. They must not stand beside the restored values.
   if (terms.same_cluster) context.vclock.Join(backed_up.vclock);
   uint64_t timestamp = 0;
-  if (rule == ConflictRule::DefaultOf(ConflictPolicy::kLastWriterWins)) {
+  if (rule.sets_register() && values.size() == 1) {
     // The lowest that wins, so that a client's write that is under way is later.
     timestamp = std::max(std::min(LatestTimestamp(wanted, {}), terms.timestamp), LatestTimestamp(there, {}) + 1);
   }

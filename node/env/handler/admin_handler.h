@@ -40,7 +40,7 @@ struct NodeIdentity {
   NodeId node;
   ClusterId cluster;  // None before the node has joined a cluster.
   uint64_t boot_number = 0;
-  // "empty", "starting", "normal", "storage failed", "wrong clock", "leaving", "rolled back", "removed".
+  // "empty", "starting", "normal", "storage failed", "damaged", "wrong clock", "leaving", "rolled back", "removed".
   std::string state;
   bool empty_volume = true;
   std::vector<std::string> unreached = {};  // Members that this node has not reached for a while, although others do.
@@ -161,6 +161,9 @@ class AdminHandler {
   // Errors are those of ApplyChange, and kUnavailable; kOverloaded; kQuorumUnmet: too few voters answered and
   // nothing has changed; kTimeout: the change may still be decided.
   virtual Async<Result<uint64_t>> Change(TopologyChange change) = 0;
+  // Lets a member that is "rolled back" or "damaged" go on with what its volume and the owners that are up have. It
+  // starts again for that. kConflict: its volume has lost nothing; kUnavailable, kTimeout: it does not answer.
+  virtual Async<Status> AcceptVolumeOf(NodeId member) = 0;
 };
 
 }  // namespace dynamo

@@ -60,12 +60,13 @@ struct BackupProgress {
   std::string error;                   // kRunning: what the job has been waiting for; empty: it advances.
   uint64_t trees = 0, trees_done = 0;  // Parts of the whole: a partition for one N each.
   uint64_t objects = 0;
-  uint64_t bytes = 0;             // Of these objects, not compressed.
-  uint64_t bytes_written = 0;     // kCreate: compressed.
-  uint64_t kept = 0;              // kRestore: the cluster had an object under the key.
-  uint64_t expired = 0;           // kRestore: keys of Redis whose time to live has ended.
-  uint64_t younger = 0;           // kRestore: written or deleted since the restore began.
-  std::vector<std::string> gaps;  // What may be missing, or is damaged; empty: nothing.
+  uint64_t bytes = 0;              // Of these objects, not compressed.
+  uint64_t bytes_written = 0;      // kCreate: compressed.
+  uint64_t kept = 0;               // kRestore: the cluster had an object under the key.
+  uint64_t expired = 0;            // kRestore: keys of Redis whose time to live has ended.
+  uint64_t younger = 0;            // kRestore: written or deleted since the restore began.
+  std::vector<std::string> gaps;   // What may be missing, or is damaged; empty: nothing.
+  std::vector<std::string> notes;  // kRestore: what is switched off or on in the tables.
   // kDelete: ids of backups. Those in use would have been deleted, but are being restored or verified.
   std::vector<std::string> deleted, in_use;
   WallMicros cut_us = 0;   // kCreate, kRestore: the tables are as they were at this time. 0: they are not one cut.

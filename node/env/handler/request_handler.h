@@ -55,12 +55,13 @@ struct Participants {
 struct GetReply {
   // never_written() means not found; deleted() means that only tombstones are left.
   Object object;
-  Bytes context;  // Signed token; empty if the key was never written.
+  // Signed token. Empty if the key was never written, unless a write without a context would overwrite.
+  Bytes context;
   Participants participants;
 };
 
-// The coordinator checks a condition by a read before the write. This is not a transaction: a concurrent write
-// may come in between.
+// The key's first owner checks a condition and writes in one critical section. While nodes disagree on who is up, two
+// owners may do so, unless the type is consistent.
 struct PutCondition {
   enum class Kind : uint8_t {
     kNone,
@@ -75,7 +76,7 @@ struct PutCondition {
 struct PutRequest {
   ObjectKey key;
   Content content;
-  Bytes context;  // Token of the read that this write follows; empty: concurrent with all existing siblings.
+  Bytes context;  // Token of the read that this write follows; see allow_mult.h for a write without one.
   PutCondition condition;
   WriteOptions options;
   bool return_object = false;
@@ -92,6 +93,7 @@ struct DeleteRequest {
   Bytes context;  // Empty: delete what a first read finds.
   ReadOptions read_options;
   WriteOptions options;
+  Bytes unmodified = {};  // The value of a condition of the kind kUnmodified; empty: none. Needs a context.
 };
 
 // Bucket properties under Riak's names. `n_val`, `policy` and `datatype` come from the bucket type and cannot be set
@@ -99,8 +101,9 @@ struct DeleteRequest {
 struct BucketProperties {
   uint32_t n_val = 3;
   ConflictPolicy policy = ConflictPolicy::kSiblings;
-  std::optional<CrdtType> datatype;  // Of the bucket type; see crdt_handler.h.
-  bool allow_mult = true;            // False: a read shows only the latest sibling.
+  std::optional<CrdtType> datatype;   // Of the bucket type; see crdt_handler.h.
+  bool allow_mult = true;             // False: a read shows only the latest sibling.
+  bool siblings_on_conflict = false;  // The type `default`, until allow_mult is set; see allow_mult.h.
   QuorumValue r = QuorumValue::Quorum();
   QuorumValue w = QuorumValue::Quorum();
   QuorumValue dw = QuorumValue::Quorum();
@@ -113,7 +116,7 @@ struct BucketProperties {
   bool sloppy_quorum = true;
   std::string_view site_state = {};  // Sites::StateOf the type. Only GetProperties sets it.
 
-  ConflictRule conflicts() const { return {policy, allow_mult}; }
+  ConflictRule conflicts() const { return {policy, allow_mult, siblings_on_conflict}; }
   friend bool operator==(const BucketProperties&, const BucketProperties&) = default;
 };
 

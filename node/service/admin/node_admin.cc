@@ -47,6 +47,24 @@ std::vector<Member> NewcomersOf(const TopologyChange& change) {
   return {};
 }
 
+// Sets ChangeSites::has_keys for the first share of a type. `change` outlives the call.
+Async<Status> LookForKeys(Shard* shard, ChangeSites* change) {
+  const ShardContext& here = shard->context();
+  if (change->kind != ChangeSites::Kind::kShare) co_return Status{};
+  if (Status serving = here.CheckServing(); !serving) co_return serving;
+  const BucketType* const type = here.topology().FindType(change->type);
+  if (type == nullptr || type->consistent() || here.sites().SharingOf(change->type) != nullptr) co_return Status{};
+  const TimePoint deadline = here.Now() + here.config->request_timeout;
+  for (ListRequest request{change->type, {}, {}, {}};;) {
+    const Result<NamePage> buckets = co_await shard->listings().List(request, deadline);
+    if (!buckets)
+      co_return Fail(Errc::kUnavailable, "cannot tell whether the bucket type has keys: " + buckets.error().message);
+    change->has_keys = !buckets->names.empty();
+    if (change->has_keys || !buckets->more) co_return Status{};
+    request.after = buckets->through;
+  }
+}
+
 // On the shard's own thread.
 Async<Result<StateHere>> StateHereOf(Shard* shard) {
   co_return StateHere{shard->transfer().Copies(), shard->transfer().copied_per_second(), shard->unowned().left()};
@@ -63,6 +81,25 @@ void NodeAdmin::SetMembership(Membership* membership, TopologyConsensus* topolog
       std::move(set_properties));
   shards_->front()->peer_handlers().Add(this, &NodeAdmin::OnReportGet);
   shards_->front()->peer_handlers().Add(this, &NodeAdmin::OnAdminCall);
+  shards_->front()->peer_handlers().Add(shards_->front()->context().env.scope, this, &NodeAdmin::AcceptOwnVolume);
+}
+
+void NodeAdmin::OnLostObjects(ShardIndex shard, bool lacks) {
+  if (lacks) {
+    with_lost_objects_.insert(shard);
+  } else {
+    with_lost_objects_.erase(shard);
+  }
+}
+
+std::string NodeAdmin::StateOfMember() const {
+  const ShardContext& here = shards_->front()->context();
+  if (rolled_back_) return "rolled back";
+  if (!Serving()) return "starting";
+  if (StorageFailed()) return "storage failed";
+  if (here.departing()) return "leaving";
+  if (!here.CheckClock()) return "wrong clock";
+  return with_lost_objects_.empty() ? "normal" : "damaged";
 }
 
 NodeIdentity NodeAdmin::Identity() const {
@@ -78,12 +115,7 @@ NodeIdentity NodeAdmin::Identity() const {
     identity.state = "removed";
   } else {
     const ShardContext& here = shards_->front()->context();
-    identity.state = rolled_back_        ? "rolled back"
-                     : !Serving()        ? "starting"
-                     : StorageFailed()   ? "storage failed"
-                     : here.departing()  ? "leaving"
-                     : here.CheckClock() ? "normal"
-                                         : "wrong clock";
+    identity.state = StateOfMember();
     // A member that has just started answers indirect probes first.
     constexpr Duration kUnreachedMin = std::chrono::seconds(15);
     if (here.view() == nullptr) return identity;
@@ -107,6 +139,8 @@ bool NodeAdmin::Serving() const {
   return CurrentTopology() != nullptr && !rolled_back_ && !Removed() &&
          std::all_of(serving_.begin(), serving_.end(), [](bool serving) { return serving; });
 }
+
+bool NodeAdmin::Intact() const { return Serving() && !StorageFailed() && with_lost_objects_.empty(); }
 
 bool NodeAdmin::Removed() const { return shards_->front()->context().removed(); }
 
@@ -180,6 +214,7 @@ Async<Result<uint64_t>> NodeAdmin::Change(TopologyChange change) {
   if (auto* sites = std::get_if<ChangeSites>(&change.what)) {
     sites->own_name = here.context().config->site_name;
     sites->context_secret = DrawSecret(*here.context().env.random);
+    if (Status known = co_await LookForKeys(&here, sites); !known) co_return Fail(std::move(known.error()));
   }
   if (auto* create = std::get_if<CreateBucketType>(&change.what)) {
     if (Status free = co_await type_deletion_->CheckNameIsFree(create); !free) co_return Fail(std::move(free.error()));
@@ -190,6 +225,26 @@ Async<Result<uint64_t>> NodeAdmin::Change(TopologyChange change) {
   const Result<uint64_t> epoch = co_await std::move(decision);
   if (epoch) co_await AwaitShards();
   co_return epoch;
+}
+
+Async<Status> NodeAdmin::AcceptVolumeOf(NodeId member) {
+  LocalShard& here = shards_->front()->context();
+  const TimePoint deadline = here.Now() + here.config->request_timeout;
+  Async<Result<peer::Done>> call =
+      member == here.self ? AcceptOwnVolume({}) : here.peers.Call<peer::Done>(member, peer::AcceptVolume(), deadline);
+  const Result<peer::Done> accepted = co_await std::move(call);
+  co_return accepted ? Status() : Fail(accepted.error());
+}
+
+Async<Result<peer::Done>> NodeAdmin::AcceptOwnVolume(peer::AcceptVolume /*request*/) {
+  const ShardContext& here = shards_->front()->context();
+  if (Removed()) co_return Fail(here.WhyNotServing());
+  if (!rolled_back_ && with_lost_objects_.empty())
+    co_return Fail(Errc::kConflict, "the volume of " + here.config->self.name + " is not known to have lost anything");
+  if (Status stored = co_await MarkLossAccepted(here.env); !stored) co_return Fail(stored.error());
+  here.env.log.Warn("volume_loss_accepted node={}", ToString(here.self));
+  restart_();
+  co_return peer::Done();
 }
 
 // ---- Repairs

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,10 +27,12 @@ class NodeAdmin : public AdminHandler {
 
   // Called while the node starts; both outlive this.
   void SetIdentity(const StoredIdentity& identity) { identity_ = identity; }
+  void SetRestart(std::function<void()> restart) { restart_ = std::move(restart); }
   void SetMembership(Membership* membership, TopologyConsensus* topology_consensus, SetBucketProperties set_properties);
   // Reports of the shards, on shard 0's thread.
   void OnServing(ShardIndex shard) { serving_[shard] = true; }
   void OnRolledBack() { rolled_back_ = true; }
+  void OnLostObjects(ShardIndex shard, bool lacks);
   void OnRepair(ShardIndex shard, const RepairProgress& progress);
   void OnHints(ShardIndex shard, std::vector<HintCount> counts) { hints_[shard] = std::move(counts); }
 
@@ -40,6 +43,8 @@ class NodeAdmin : public AdminHandler {
   bool StorageFailed() const;
   // Requests are answered. Ready is stricter: it is false, too, if clients should prefer other nodes.
   bool Serving() const;
+  // The node serves, and knows of no loss on its volume.
+  bool Intact() const;
   std::shared_ptr<const Topology> CurrentTopology() const override;
   std::vector<NodeInfo> Members() const override;
   std::vector<HintCount> Hints() const override;
@@ -53,8 +58,11 @@ class NodeAdmin : public AdminHandler {
   void SetAdminApi(std::function<Async<AdminReply>(AdminCall)> answer) override { admin_api_ = std::move(answer); }
   Async<std::vector<Result<AdminReply>>> CallMembers(std::vector<NodeId> members, AdminCall call) override;
   Async<Result<uint64_t>> Change(TopologyChange change) override;
+  Async<Status> AcceptVolumeOf(NodeId member) override;
 
  private:
+  std::string StateOfMember() const;
+  Async<Result<peer::Done>> AcceptOwnVolume(peer::AcceptVolume request);
   Async<MemberReport> OwnReport();
   // Not `answered` if the member is silent.
   Async<MemberReport> AskReport(NodeId member);
@@ -79,6 +87,8 @@ class NodeAdmin : public AdminHandler {
   std::vector<std::vector<HintCount>> hints_;
   std::vector<bool> serving_;
   bool rolled_back_ = false;
+  std::set<ShardIndex> with_lost_objects_;
+  std::function<void()> restart_;
   struct OrderedRepair {
     std::string operation_id;
     std::map<ShardIndex, RepairProgress> shards;  // Those that take part.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/core/topology/ns_in_use.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/antientropy/pull.h"
 #include "node/service/antientropy/roots.h"
 
@@ -246,10 +247,36 @@ Async<bool> AntiEntropy::Refetch(PartitionId partition) {
                   });
   for (const ReplicaRange range : OwnedRanges(*shard_)) {
     if (range.partition != partition) continue;
-    const size_t others = OtherOwnersOf(range).size();
-    if (co_await CompareWithOwners(range) < others) complete = false;
+    const bool has_all = co_await RefetchRange(range);
+    complete = complete && has_all;
   }
   co_return shard_->topology().version == began_at&& complete;
+}
+
+Async<bool> AntiEntropy::RefetchRange(ReplicaRange range) {
+  std::vector<NodeId> sources = OtherOwnersOf(range);
+  const auto has_keys = [range](const auto& type) {
+    return !type.second.deleted() && PlacedBy(type.second) == range.n_val;
+  };
+  if (shard_->lost_objects.is_accepted() || std::ranges::none_of(shard_->topology().types, has_keys)) {
+    std::erase_if(sources, [this](NodeId owner) { return !shard_->IsUp(owner); });
+    co_return co_await CompareWithOwners(range) >= sources.size();
+  }
+  const bool has_source = co_await HasIntactOwner(range);
+  const uint32_t compared = co_await CompareWithOwners(range);
+  co_return has_source&& compared == sources.size();
+}
+
+Async<bool> AntiEntropy::HasIntactOwner(ReplicaRange range) {
+  peer::LossCheck check;
+  ToProto(*shard_, range, check.mutable_range());
+  for (const NodeId owner : OtherOwnersOf(range)) {
+    if (!shard_->IsUp(owner)) continue;
+    if (!shard_->Supports(owner, kRelease040Version)) co_return true;
+    const Result<peer::Done> intact = co_await shard_->peers.Call<peer::Done>(owner, check, shard_->ReplicaDeadline());
+    if (intact) co_return true;
+  }
+  co_return false;
 }
 
 Async<Result<std::vector<TreeRoot>>> AntiEntropy::Roots(PartitionId partition) {

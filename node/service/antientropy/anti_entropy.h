@@ -88,6 +88,9 @@ class AntiEntropy {
   Async<Result<Duration>> RefetchLost();
   // False: an owner may still have objects of the partition that this node lacks.
   Async<bool> Refetch(PartitionId partition);
+  Async<bool> RefetchRange(ReplicaRange range);
+  // Another owner has lost no objects of the range.
+  Async<bool> HasIntactOwner(ReplicaRange range);
 
   LocalShard* shard_;
   Comparisons comparisons_;

@@ -21,6 +21,7 @@ OwnerServer::OwnerServer(LocalShard* shard, std::function<SliceReader(Urgency)> 
   handlers->Add(this, &OwnerServer::OnJournalGet);
   handlers->Add(this, &OwnerServer::OnWalkGet);
   handlers->Add(this, &OwnerServer::OnObjectsGet);
+  handlers->Add(this, &OwnerServer::OnLossCheck);
 }
 
 Status OwnerServer::MayAsk(NodeId from, const peer::RangeId& range) const {
@@ -67,6 +68,12 @@ void OwnerServer::OnWalkGet(NodeId from, peer::WalkGet get, PeerReply<peer::Walk
 void OwnerServer::OnObjectsGet(NodeId from, peer::ObjectsGet get, PeerReply<peer::ObjectsFound> reply) {
   if (Status may = MayAsk(from, get.range()); !may) return reply(Fail(Refused(std::move(may.error()))));
   shard_->env.scope->Spawn(ReplyWith(std::move(reply), FindObjects(shard_, std::move(get))));
+}
+
+void OwnerServer::OnLossCheck(NodeId from, peer::LossCheck check, PeerReply<peer::Done> reply) {
+  if (Status may = MayAsk(from, check.range()); !may) return reply(Fail(Refused(std::move(may.error()))));
+  if (shard_->lost_objects.MayBeIn(check.range().partition())) return reply(Fail(MayHaveLostObjects()));
+  reply(peer::Done());
 }
 
 }  // namespace dynamo

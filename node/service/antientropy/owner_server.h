@@ -20,6 +20,7 @@ class OwnerServer {
   void OnJournalGet(NodeId from, peer::JournalGet get, PeerReply<peer::JournalPage> reply);
   void OnWalkGet(NodeId from, peer::WalkGet get, PeerReply<peer::WalkStep> reply);
   void OnObjectsGet(NodeId from, peer::ObjectsGet get, PeerReply<peer::ObjectsFound> reply);
+  void OnLossCheck(NodeId from, peer::LossCheck check, PeerReply<peer::Done> reply);
 
   // kNotOwner: not both nodes own the partition or are about to.
   Status MayAsk(NodeId from, const peer::RangeId& range) const;

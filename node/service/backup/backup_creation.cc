@@ -159,6 +159,7 @@ void BackupCreation::DescribeCluster() {
     described->set_name(name);
     described->set_policy(static_cast<uint32_t>(type.policy));
     described->set_n_val(NAfter(PlacedBy(type)));
+    described->set_n_wanted(std::max(described->n_val(), type.n_wanted));
     described->set_durability(static_cast<uint32_t>(type.durability));
     described->set_life_since(type.life_since);
     if (type.datatype) described->set_datatype(static_cast<uint32_t>(*type.datatype));

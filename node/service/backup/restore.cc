@@ -34,6 +34,8 @@ BucketType TypeOf(const peer::BackupType& backed_up) {
   type.n_val = backed_up.n_val();
   type.durability = static_cast<BucketType::Durability>(backed_up.durability());
   if (backed_up.datatype() != 0) type.datatype = static_cast<CrdtType>(backed_up.datatype());
+  const uint32_t n_wanted = backed_up.n_wanted() != 0 ? backed_up.n_wanted() : ImpliedWantedN(backed_up.name(), type);
+  type.n_val = std::max(type.n_val, n_wanted);
   return type;
 }
 
@@ -140,13 +142,6 @@ void LeaveOutDeletedTypes(const Topology& topology, const peer::BackupManifest& 
   }
 }
 
-// A consistent type needs as many members as its N, while other types need only as many partitions.
-uint32_t NThatFits(const Topology& topology, const BucketType& type) {
-  const auto& owners = topology.current.owners();
-  const auto members = static_cast<uint32_t>(std::set(owners.begin(), owners.end()).size());
-  return type.consistent() && type.n_val > members ? (members - 1) | 1 : std::min(type.n_val, topology.partitions);
-}
-
 // A restore supersedes what the owners that are up have. A write that reaches them only later would undo it.
 Async<> AwaitEarlierWrites(const BackupNode* node, BackupProgressPtr progress) {
   EarlierHints hints(node);
@@ -217,8 +212,9 @@ Async<Status> Restore::RunFrom(const BackupNode* node, BackupProgressPtr progres
     co_await RestoreProperties(job, manifest->bucket_properties(), std::move(new_types), progress);
   }
 
-  if (Status created = co_await CreateRestoredTables(shard_, server_->tables(), &*manifest, progress, &run); !created)
-    co_return created;
+  StreamsToRenew streams;
+  const Status created = co_await CreateRestoredTables(shard_, server_->tables(), &*manifest, progress, &run, &streams);
+  if (!created) co_return created;
   run.set_replace(job.replace);
   run.set_same_cluster(manifest->cluster() == ToBytes(shard_->topology().cluster.value));
   run.set_dry_run(job.dry_run);
@@ -244,7 +240,7 @@ Async<Status> Restore::RunFrom(const BackupNode* node, BackupProgressPtr progres
   co_await workers.WaitAll();
 
   if (!job.dry_run && !progress->cancelled)
-    co_await ActivateRestoredTables(shard_, server_->tables(), progress, &run,
+    co_await ActivateRestoredTables(shard_, server_->tables(), progress, &run, std::move(streams),
                                     !trees->lacks_items && HasAllItems(*manifest));
   *over = true;
   hold.set_end(true);
@@ -292,7 +288,7 @@ Result<std::vector<CreateBucketType>> Restore::MissingTypes(const BackupJob& job
     BucketType type = TypeOf(backed_up);
     const BucketType* existing = shard_->topology().FindType(backed_up.name());
     if (existing == nullptr) {
-      type.n_val = NThatFits(shard_->topology(), type);
+      type.n_val = std::min(type.n_val, shard_->topology().partitions);
       missing.push_back({backed_up.name(), type});
     } else if (existing->policy != type.policy || existing->datatype != type.datatype) {
       return Fail(Errc::kConflict,

@@ -8,12 +8,16 @@
 #include "node/service/backup/restored_index.h"
 #include "node/service/backup/stored_log.h"
 #include "node/service/values/table/catalog.h"
+#include "node/service/values/table/restored_features.h"
 #include "node/service/values/table/tables.h"
+#include "node/service/values/table/task_walk.h"
 
 namespace dynamo {
 namespace {
 
 constexpr Duration kTryCatalogFor = std::chrono::minutes(1), kTryCatalogAgain = std::chrono::seconds(1);
+constexpr Duration kAwaitIndexesFor = std::chrono::minutes(10);
+constexpr Duration kLookAtStreamEvery = std::chrono::milliseconds(50);
 
 // By key: the stamp, and the encoded definition, which is empty if the table was deleted.
 using Definitions = std::map<Bytes, std::pair<table::Stamp, Bytes>>;
@@ -72,7 +76,10 @@ Async<Result<std::vector<table::Definition>>> ReadDefinitions(LocalShard* shard,
 }
 
 table::Definition ForRestore(table::Definition definition, const BackupJob& job, table::Stamp cut, uint64_t run) {
-  if (!job.as.empty()) definition.name = job.as;
+  if (!job.as.empty() && job.as != definition.name) {
+    definition.name = job.as;
+    MakeCopy(&definition);
+  }
   definition.restored_by = run;
   const uint64_t id = definition.schema.id;
   definition.restored_from = HashOf(job.reads_log() ? table::Encode(cut, id) : table::Encode(job.backup, id)).low;
@@ -119,15 +126,54 @@ Async<Result<uint64_t>> CreateOrResume(LocalShard* shard, table::TableHandler* t
   }
 }
 
-Async<Status> Activate(table::TableHandler* tables, peer::RestoredTable restored) {
+Async<Result<table::TablePtr>> LoadRestored(table::TableHandler* tables, peer::RestoredTable restored) {
   const Result<table::TablePtr> there = co_await tables->Load(restored.name(), tables->NewDeadline());
+  if (there && ((*there)->schema().id != restored.id() || (*there)->definition.state == table::State::kDeleting))
+    co_return Fail(Errc::kNotFound, "it was deleted");
+  co_return there;
+}
+
+// Returns when each partition records the table's writes.
+Async<Status> StartStream(LocalShard* shard, table::Tables* tables, peer::RestoredTable restored,
+                          table::Stream source) {
+  for (const TimePoint until = shard->Now() + kTryCatalogFor; shard->Now() < until;) {
+    const Result<table::TablePtr> there = co_await LoadRestored(tables, restored);
+    if (!there) co_return Fail(there.error());
+    table::Definition next = (*there)->definition;
+    if (next.state == table::State::kActive) co_return Status{};
+    if (next.schema.stream && next.schema.stream->state == table::State::kActive) co_return Status{};
+    if (!next.schema.stream) {
+      RenewStream(source, shard->CorrectedWallTime(), &next);
+      next.schema.stream->id = shard->env.random->Secret() | 1;
+      table::SwapDefinition swap{(*there)->version, std::move(next)};
+      const auto swapped = co_await tables->catalog()->Swap(restored.name(), std::move(swap), tables->NewDeadline());
+      if (!swapped) co_return Fail(swapped.error());
+    }
+    co_await shard->env.Sleep(kLookAtStreamEvery);
+  }
+  co_return Fail(Errc::kTimeout, "its stream has not started");
+}
+
+Async<Status> Activate(LocalShard* shard, table::Tables* tables, peer::RestoredTable restored,
+                       std::optional<table::Stream> stream) {
+  if (stream) {
+    if (Status started = co_await StartStream(shard, tables, restored, *stream); !started) co_return started;
+  }
+  const Result<table::TablePtr> there = co_await LoadRestored(tables, restored);
   if (!there) co_return Fail(there.error());
   table::Definition next = (*there)->definition;
-  if (next.schema.id != restored.id() || next.state == table::State::kDeleting)
-    co_return Fail(Errc::kNotFound, "it was deleted");
   next.state = table::State::kActive;
+  RenewRecovery(table::IdOf(restored.bucket()), shard->CorrectedWallTime(), &next);
   const Result<table::Definition> replaced = co_await tables->Replace(*there, std::move(next), tables->NewDeadline());
   co_return replaced ? Status{} : Fail(replaced.error());
+}
+
+Async<bool> MayHaveGlobalIndexes(table::Tables* tables, const peer::RestoreRun* run) {
+  for (const peer::RestoredTable& restored : run->tables()) {
+    const Result<table::TablePtr> there = co_await tables->Load(restored.name(), tables->NewDeadline());
+    if (!there || std::ranges::any_of((*there)->schema().indexes, &table::Index::global)) co_return true;
+  }
+  co_return false;
 }
 
 void AddRestoredTable(const peer::BackupManifest& manifest, uint64_t source_id, const std::string& name, uint64_t id,
@@ -162,7 +208,7 @@ table::Definition AsEmptyTable(table::Definition definition) {
 }
 
 Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* tables, const peer::BackupManifest* manifest,
-                                   BackupProgressPtr progress, peer::RestoreRun* run) {
+                                   BackupProgressPtr progress, peer::RestoreRun* run, StreamsToRenew* streams) {
   const BackupJob& job = progress->job;
   const bool has_tables = std::ranges::any_of(manifest->types(), [](const peer::BackupType& type) {
     return type.name() == kTablesType && type.policy() == static_cast<uint32_t>(ConflictPolicy::kConsistent);
@@ -199,6 +245,10 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
       continue;
     }
     AddRestoredTable(*manifest, backed_up.schema.id, definition.name, *id, run);
+    const std::optional<table::Stream>& stream = backed_up.schema.stream;
+    if (definition.name == backed_up.name && stream && stream->state != table::State::kDeleting)
+      streams->emplace(*id, *stream);
+    if (const auto note = NoteOnFeatures(backed_up, definition.name)) progress->notes.push_back(*note);
     ++progress->objects;
   }
   if (job.bucket.empty() || !run->tables().empty()) co_return Status{};
@@ -208,9 +258,14 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
 }
 
 Async<> ActivateRestoredTables(LocalShard* shard, table::Tables* tables, BackupProgressPtr progress,
-                               const peer::RestoreRun* run, bool complete) {
-  if (!run->tables().empty()) co_await tables->catalog()->RaiseClock();
-  const TimePoint until = shard->Now() + kTryCatalogFor;
+                               const peer::RestoreRun* run, StreamsToRenew streams, bool complete) {
+  if (run->tables().empty()) co_return;
+  Status indexed;
+  if (co_await MayHaveGlobalIndexes(tables, run))
+    indexed = co_await table::AwaitFeeds(tables->catalog(), shard->Now() + kAwaitIndexesFor);
+  if (!indexed)
+    co_return AddGap(progress.get(), "the tables stay CREATING; repeat the restore: " + indexed.error().message);
+  co_await tables->catalog()->RaiseClock();
   for (const peer::RestoredTable& restored : run->tables()) {
     if (!complete && !AcceptsGaps(progress->job)) {
       AddGap(progress.get(), fmt::format("table {0} stays CREATING, because it may lack items; to accept that, repeat "
@@ -218,8 +273,11 @@ Async<> ActivateRestoredTables(LocalShard* shard, table::Tables* tables, BackupP
                                          restored.name()));
       continue;
     }
+    std::optional<table::Stream> stream;
+    if (streams.contains(restored.id())) stream = streams.at(restored.id());
+    const TimePoint until = shard->Now() + kTryCatalogFor;
     Status active;
-    while (!(active = co_await Activate(tables, restored)) && active.error().code != Errc::kNotFound &&
+    while (!(active = co_await Activate(shard, tables, restored, stream)) && active.error().code != Errc::kNotFound &&
            shard->Now() < until)
       co_await shard->env.Sleep(kTryCatalogAgain);
     if (!active)

@@ -56,6 +56,8 @@ struct ServiceConfig {
   // Whether a new leader of a consistent partition, and an owner that has missed steps, fetch what they lack at once.
   // Only tests switch it off, so that the rules for a leader that has not caught up are tried for long.
   bool catches_up = true;
+  // Whether a node whose volume has gone back has itself replaced. Only tests whose ring must stay switch it off.
+  bool rebuilds_volume = true;
   uint32_t buckets_max = 10'000;  // Buckets with properties of their own.
 
   // Whether background work is slowed down to protect client latency. Its own limits below

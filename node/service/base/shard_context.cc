@@ -23,9 +23,10 @@ Error ShardContext::WhyNotServing() const {
     return {Errc::kWrongCluster, "this node was removed from cluster " + ToString(topology().cluster) +
                                      ": use another node, and empty its volume before it starts again"};
   }
-  if (!rolled_back) return {Errc::kUnavailable, "this node is starting"};
+  if (!rolled_back) return {Errc::kUnavailable, "this node is starting, or reaches no other member"};
   return {Errc::kUnavailable,
-          "this node's volume was restored from an old snapshot: empty the volume and replace the node"};
+          "this node's volume has lost acknowledged writes, and is rebuilt once the other owners serve: use another "
+          "node, and see dynamoctl doctor"};
 }
 
 Duration ShardContext::OffAt(WallMicros wall) const {

@@ -40,8 +40,7 @@ class ShardContext {
   SharedWrites shared_writes;
   NodeId self;           // Not set until the identity is loaded.
   bool serving = false;  // The state on disk is loaded, and requests are answered.
-  // Another node knows a later start of this node than its volume: the volume is stale (restored
-  // from a snapshot) and may lack acknowledged writes. The node never serves again.
+  // The volume has gone back, as to a snapshot, and lacks acknowledged writes. The node never serves again.
   bool rolled_back = false;
   Error WhyNotServing() const;
   // Whether this node takes the requests of clients.

@@ -88,18 +88,9 @@ void Acceptor::Follow(const Ballot& term, size_t bytes) {
   group_->OnHeardFrom(term.node, bytes);
 }
 
-// Rule 12.
-Async<Status> Acceptor::WatchLog() {
-  if (group_->env->log_is_watched) co_return Status{};
-  Status watched = co_await shard_->env.storage->WatchLog();
-  if (watched) group_->env->log_is_watched = true;
-  co_return watched;
-}
-
 Async<Answer> Acceptor::Prepare(Ballot term, TopologyVersion at) {
   Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   if (!turn) co_return Fail(std::move(turn.error()));
-  if (Status watched = co_await WatchLog(); !watched) co_return Fail(std::move(watched.error()));
   if (!IsAt(at)) co_return OtherTopology();
   // Two candidates that were loyal to themselves would block each other. Without any loyalty, candidates would
   // interrupt each other for good if a large slot takes longer than the senders wait.
@@ -139,7 +130,6 @@ Async<Answer> Acceptor::Accept(Proposal proposal, TopologyVersion at) {
 Async<Answer> Acceptor::Store(Proposal proposal, TopologyVersion at) {
   const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   if (!turn) co_return Fail(turn.error());
-  if (Status watched = co_await WatchLog(); !watched) co_return Fail(std::move(watched.error()));
   if (!IsAt(at)) co_return OtherTopology();
   const Acceptance acceptance = Judge(promise_, slot_, proposal.slot());
   if (acceptance == Acceptance::kRefuse) co_return Refusal();
@@ -166,7 +156,7 @@ Async<Answer> Acceptor::Store(Proposal proposal, TopologyVersion at) {
 
 bool Acceptor::TryStore(const Proposal& proposal, const TopologyVersion& at, StagedSteps* staged) {
   std::optional<KeyLocks::Guard> turn = turns_.TryLock();
-  if (!turn || !group_->env->log_is_watched || !IsAt(at) || unmerged_ == nullptr) return false;
+  if (!turn || !IsAt(at) || unmerged_ == nullptr) return false;
   if (Judge(promise_, slot_, proposal.slot()) != Acceptance::kNext) return false;
   if (!TryAddDecided(group_, *unmerged_, &staged->batch_)) return false;
   Follow(proposal.term, BytesOf(proposal.step));

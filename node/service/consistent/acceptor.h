@@ -87,7 +87,6 @@ class Acceptor {
   void AddSlot(const Proposal& proposal, WriteOps* ops) const;
   void OnStored(const Proposal& proposal);
   void OnMerged();
-  Async<Status> WatchLog();
   Async<Result<Proposal>> ReadSlot();
   Async<Result<ObjectList>> ReadWrites(uint64_t number);
   Async<Result<ObjectList>> Unmerged();

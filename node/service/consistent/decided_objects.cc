@@ -193,7 +193,7 @@ Async<Status> WriteDecided(LocalShard* shard, LocalStore::Batch batch) {
 
 Status CheckStoreCounts(GroupContext* group) {
   if (!group->shard->lost_objects.MayBeIn(group->id.partition)) return {};
-  return Fail(Errc::kUnavailable, "this node has dropped damaged tables, and has not yet fetched their objects");
+  return Fail(MayHaveLostObjects());
 }
 
 Async<Answer> ReadNewer(GroupContext* group, peer::GroupFetch fetch) {

@@ -62,7 +62,6 @@ struct GroupEnv {
   std::map<ProcedureId, ReplyBySize> replies_by_size = {};
   std::optional<PreferenceLists> future = {};  // The owners after the change in progress.
   bool stopping = false;                       // This node begins no more terms.
-  bool log_is_watched = false;                 // See Storage::WatchLog.
   ObjectList no_objects = std::make_shared<const Bytes>();
   StepListener on_step_decided = nullptr;
   std::function<void()> on_leader_idle = nullptr;

@@ -26,7 +26,7 @@ struct GlobalTables::Parts {
 };
 
 GlobalTables::GlobalTables(Tables* tables, consistent::Groups* groups, ShardSites* sites)
-    : shard_(sites->shard), parts_(std::make_unique<Parts>(tables, &sites->links)) {
+    : shard_(sites->shard), sites_(sites), parts_(std::make_unique<Parts>(tables, &sites->links)) {
   tables->WatchReplicas(std::bind_front(&GlobalTables::OnNews, this));
   sites->serve_table_call = std::bind_front(&GlobalTables::ServeSite, this);
   sites->survey_replicas = std::bind_front(&GlobalTables::SurveyAll, this);
@@ -46,7 +46,7 @@ ReplicaHandler& GlobalTables::handler() { return parts_->changes; }
 
 void GlobalTables::OnTopology() {
   if (!HasSharedTables(shard_->topology()) || std::exchange(started_, true)) return;
-  if (shard_->ShardOf(kCatalogPartition) == shard_->env.link->self()) parts_->keeper.emplace(&parts_->context);
+  if (shard_->ShardOf(kCatalogPartition) == shard_->env.link->self()) parts_->keeper.emplace(&parts_->context, sites_);
   parts_->context.KeepRefreshing([this] { Review(); });
   Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Review(); });
 }

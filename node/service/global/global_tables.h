@@ -28,6 +28,7 @@ class GlobalTables {
   Async<Result<peer::LagReport::Replicas>> SurveyAll();
 
   LocalShard* shard_;
+  ShardSites* sites_;
   std::unique_ptr<Parts> parts_;
   bool started_ = false;
 };

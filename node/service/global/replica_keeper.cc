@@ -40,13 +40,14 @@ Status EndPhase(const ReplicaTerms& surveyed, Definition* definition) {
 
 }  // namespace
 
-ReplicaKeeper::ReplicaKeeper(GlobalContext* context)
+ReplicaKeeper::ReplicaKeeper(GlobalContext* context, const ShardSites* sites)
     : context_(context),
+      sites_(sites),
       shard_(context->shard),
       job_(context->calls, &context->failures, kCatalogPartition, [this] { return Turn(); }) {}
 
 void ReplicaKeeper::Review() {
-  if (!context_->all().empty()) job_.Wake();
+  if (!context_->all().empty() || shard_->sites().replicas_lost) job_.Wake();
 }
 
 Async<Result<Duration>> ReplicaKeeper::Turn() {
@@ -56,6 +57,7 @@ Async<Result<Duration>> ReplicaKeeper::Turn() {
     const Status followed = co_await Apply(table, std::bind_front(&ReplicaKeeper::FollowTopology, this));
     if (!followed) co_return Fail(followed.error());
   }
+  if (Status noted = co_await NoteMarkedReplicas(tables); !noted) co_return Fail(std::move(noted.error()));
   heard_.clear();
   std::vector<Async<Status>> greetings;
   for (const std::string& site : context_->links->reachable) greetings.push_back(GreetSite(site));
@@ -84,11 +86,25 @@ Status ReplicaKeeper::FollowTopology(Definition* definition) const {
     if (other.id == replication.self) continue;
     if (other.site == sites.name || sites.HasRemoved(kTablesType, other.site)) {
       RemoveLostReplica(other.id, &replication);
-    } else if (sites.IsStaleFor(other.site)) {
+    } else if (sites.IsStaleFor(other.site) || sites.replicas_lost) {
       SetPhase(replication.self, ReplicaPhase::kStale, &replication);
     }
   }
   return {};
+}
+
+// `tables`: as they were before this turn. Not before the change has ended, so that their fences are raised.
+Async<Status> ReplicaKeeper::NoteMarkedReplicas(std::vector<TablePtr> tables) {
+  const auto is_marked = [](const TablePtr& table) {
+    const Replication& replication = *table->definition.replication;
+    return replication.phase() == ReplicaPhase::kStale || replication.shared.replicas.size() == 1;
+  };
+  const Topology& topology = shard_->topology();
+  if (!topology.sites.replicas_lost || !topology.pending.empty() || !std::ranges::all_of(tables, is_marked))
+    co_return Status{};
+  TopologyChange change{{}, {}, NoteOfSites{.replicas_marked = true}};
+  const Result<uint64_t> epoch = co_await sites_->change_topology(std::move(change));
+  co_return epoch ? Status() : Fail(epoch.error());
 }
 
 Async<Status> ReplicaKeeper::GreetSite(std::string site) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "node/service/global/global_context.h"
+#include "node/service/sites/shard_sites.h"
 #include "node/service/values/table/leader_job.h"
 
 namespace dynamo::table {
@@ -10,7 +11,7 @@ namespace dynamo::table {
 class ReplicaKeeper {
  public:
   // `context` outlives it, and is that of the shard that has the catalog's partition.
-  explicit ReplicaKeeper(GlobalContext* context);
+  ReplicaKeeper(GlobalContext* context, const ShardSites* sites);
 
   // Call it once a second, and after each change of a global table.
   void Review();
@@ -19,6 +20,7 @@ class ReplicaKeeper {
   Async<Result<Duration>> Turn();
   // Draws the conclusions that need only this site's topology.
   Status FollowTopology(Definition* definition) const;
+  Async<Status> NoteMarkedReplicas(std::vector<TablePtr> tables);
   Async<Status> GreetSite(std::string site);
   Async<Status> OnGreeted(TablePtr table, ListedReplica other, Greeted greeted);
   // `tables`: from before the greetings.
@@ -27,6 +29,7 @@ class ReplicaKeeper {
   Async<Status> Apply(TablePtr table, GlobalContext::Change change);
 
   GlobalContext* context_;
+  const ShardSites* sites_;
   LocalShard* shard_;
   std::map<ReplicaId, ReplicaPhase> heard_;  // In this turn.
   LeaderJob job_;

@@ -86,6 +86,7 @@ void ListingCoordinator::OnAnswer(NodeId node, const std::vector<PartitionId>& a
   if (refused) {
     progress->round.OnAnswer(node, asked, *refused);
     progress->pages.push_back(std::move(*page));
+    if (answer->incomplete() > 0) progress->round.OnIncomplete(node);
     progress->incomplete |= answer->incomplete() > 0;
     progress->other_owners |= refused->size() > answer->incomplete();
     return;

@@ -149,7 +149,8 @@ Async<Result<NamesServer::Holding>> NamesServer::LookAt(NamesServer* here, std::
   for (const PartitionId partition : asked->partitions) {
     if (shard.ShardOf(partition) != shard.env.link->self()) continue;
     const bool owned = type != nullptr && shard.PreferenceListOf(partition, PlacedBy(*type)).Owns(shard.self);
-    if (owned && here->shard_->key_index.complete(partition)) continue;
+    const bool has_all = here->shard_->key_index.complete(partition) && !here->shard_->lost_objects.MayBeIn(partition);
+    if (owned && has_all) continue;
     holding.refused.push_back(partition);
     if (owned) ++holding.incomplete;
   }

@@ -25,6 +25,18 @@ Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::strin
                           feature, version, older));
 }
 
+Status CheckMembersRead(const ClusterView& view, const Topology& next) {
+  constexpr std::string_view kFeature = "this change of the topology";
+  if (!next.NeedsFormat10()) return {};
+  for (const NodeId member : next.MemberIds()) {
+    const auto known = view.nodes.find(member);
+    if (known == view.nodes.end() || known->second.protocol_version >= kRelease040Version) continue;
+    return Fail(Errc::kConflict, fmt::format("{} needs release 0.4.0; upgrade first: {} (release {})", kFeature,
+                                             known->second.name, known->second.software_version));
+  }
+  return view.topology->NeedsFormat10() ? Status() : CheckMembersSupport(view, kRelease040Version, kFeature);
+}
+
 Status CheckMayJoin(const ClusterView& view, const std::vector<Member>& newcomers) {
   for (const Member& newcomer : newcomers) {
     const auto known = view.nodes.find(newcomer.id);

@@ -28,7 +28,7 @@ struct ClusterView {
   std::map<NodeId, TimePoint> reached_by_others;
   // Nodes that are down only because their acks are late, each with the time until which it may be just busy.
   std::map<NodeId, TimePoint> late;
-  std::set<NodeId> refuse_writes;   // Other nodes whose storage accepts no writes. They still serve reads.
+  std::set<NodeId> refuse_writes;   // Other nodes that accept no writes. They may still serve reads.
   std::set<NodeId> full_disks;      // Other nodes that have no space for new values.
   std::set<NodeId> had_full_disks;  // Nodes, also this one, whose disks are full or have been so lately.
   std::set<NodeId> wrong_clocks;    // Other nodes that have found their clock wrong.
@@ -49,6 +49,9 @@ using ClusterViewPtr = std::shared_ptr<const ClusterView>;
 // protocol between nodes. Requires a topology. kConflict: not all members speak it. The message names the others. A
 // member that is down counts by the release that it ran last, and as older if this node has not seen it.
 Status CheckMembersSupport(const ClusterView& view, uint32_t version, std::string_view feature);
+
+// kConflict: `next` has a format that a member of it cannot read. `view` has the topology before it.
+Status CheckMembersRead(const ClusterView& view, const Topology& next);
 
 // Gossip through members of the previous release can tell of nodes that this one cannot connect to. kConflict: one of
 // the `newcomers` is such a node.

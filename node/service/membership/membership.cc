@@ -50,8 +50,7 @@ void Membership::OnRequest(NodeId from, const peer::Request& request, Responder 
     return refuse(Errc::kWrongCluster, "removed",
                   "node " + ToString(from) + " was removed from the cluster: empty its volume before it starts again");
   }
-  const bool members_only = request.has_ping_request() || request.has_offer_topology();
-  if (members_only && !context_.IsMember(from)) {
+  if (request.has_ping_request() && !context_.IsMember(from)) {
     return refuse(Errc::kWrongCluster, "stranger", "node " + ToString(from) + " is not a member of the cluster");
   }
   switch (request.kind_case()) {
@@ -63,7 +62,7 @@ void Membership::OnRequest(NodeId from, const peer::Request& request, Responder 
     case peer::Request::kPrepareCreate: creation_.HandlePrepareCreate(request.prepare_create(), respond); break;
     case peer::Request::kOfferTopology:
       probes_.OnUpdates(from, request.offer_topology().members());
-      context_.env.scope->Spawn(topology_.HandleOffer(request.offer_topology().topology(), std::move(respond)));
+      context_.env.scope->Spawn(topology_.HandleOffer(from, request.offer_topology().topology(), std::move(respond)));
       break;
     default: respond(EncodeFailure({Errc::kUnsupported, "not a membership request"}));
   }

@@ -19,6 +19,8 @@ struct MembershipConfig {
   size_t announce_members = 16;      // Number of nodes contacted at once, such as after a start.
   size_t updates_per_message = 8;    // Piggybacked on a ping or an ack.
   Duration clock_ahead_max = HybridClock::kAheadMax;  // If two clocks differ by more, one of them is wrong.
+  // A volume that goes back by less than this may go unnoticed; see VolumeCheck.
+  Duration volume_mark_interval{100'000};
   FailureDetectorConfig failure_detector;
   HostPort redis_address;  // Of this node, for clients of Redis Cluster. Port 0: none.
 };

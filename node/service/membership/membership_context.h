@@ -30,7 +30,7 @@ class MembershipContext {
 
   const ShardEnv env;
   const MembershipConfig config;
-  bool serves_clients = true;  // False: probes omit the address for clients.
+  bool rolled_back = false;  // Probes say that this node takes no writes, and omit the address for clients.
 
   // The published view is built from these. Call Refresh after changing them.
   MemberTable table;

@@ -8,7 +8,6 @@ namespace dynamo {
 namespace {
 
 constexpr char kTopologyKey[] = "topology";
-constexpr char kPeersKey[] = "peers";
 constexpr uint8_t kPeersVersion = 1;
 
 }  // namespace

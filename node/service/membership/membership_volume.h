@@ -15,6 +15,8 @@ namespace dynamo {
 
 using TopologyPtr = std::shared_ptr<const Topology>;
 
+inline constexpr const char* kPeersKey = "peers";
+
 // The volume has no topology, no objects and no hints.
 Async<Result<bool>> IsEmptyVolume(ShardEnv env);
 

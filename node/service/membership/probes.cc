@@ -18,12 +18,12 @@ namespace {
 template <class Message>
 void ReportHealth(const MembershipContext& context, Message* message) {
   const ShardEnv& env = context.env;
-  message->set_refuses_writes(env.storage->refuses_writes());
+  message->set_refuses_writes(env.storage->refuses_writes() || context.rolled_back);
   message->set_disk_full(env.storage->disk_full());
   const Duration off = context.clocks.Off(env.clock->WallNow(), env.clock->Now());
   message->set_clock_wrong(std::chrono::abs(off) > context.config.clock_ahead_max);
   message->set_shard_table(Bytes(context.ShardTableOf(context.self_id())));
-  if (context.serves_clients && context.config.redis_address.port != 0)
+  if (!context.rolled_back && context.config.redis_address.port != 0)
     message->set_redis_address(ToString(context.config.redis_address));
 }
 

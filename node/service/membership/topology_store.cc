@@ -99,8 +99,8 @@ Async<Status> TopologyStore::AdoptEncoded(Bytes encoded, bool from_member) {
   co_return co_await Adopt(std::make_shared<const Topology>(std::move(*decoded)));
 }
 
-Async<> TopologyStore::HandleOffer(Bytes encoded, Responder respond) {
-  const Status adopted = co_await AdoptEncoded(std::move(encoded), /*from_member=*/true);
+Async<> TopologyStore::HandleOffer(NodeId from, Bytes encoded, Responder respond) {
+  const Status adopted = co_await AdoptEncoded(std::move(encoded), context_->IsMember(from));
   if (!adopted && adopted.error().code != Errc::kAlreadyExists) {
     respond(EncodeFailure(adopted.error()));
     co_return;

@@ -36,8 +36,8 @@ class TopologyStore {
   Async<Status> Adopt(TopologyPtr candidate);
   // The same for an encoded topology. Without `from_member` it must share a secret with the current one.
   Async<Status> AdoptEncoded(Bytes encoded, bool from_member);
-  // Answers a member that offers its topology.
-  Async<> HandleOffer(Bytes encoded, Responder respond);
+  // Answers a node that offers its topology.
+  Async<> HandleOffer(NodeId from, Bytes encoded, Responder respond);
 
   bool storing() const { return !stored_.is_set(); }
   // Returns as soon as no topology is being stored. Supports one waiter at a time.

@@ -72,6 +72,10 @@ bool DropOldestReset(BucketMap* map) {
   return true;
 }
 
+bool UsesAllowMult(const BucketMap& overrides) {
+  return std::ranges::any_of(overrides, [](const auto& entry) { return entry.second.set.allow_mult.has_value(); });
+}
+
 Bytes EncodeMap(const BucketMap& map) {
   // Members compare the hashes of their encodings, so all releases choose the format alike.
   const uint8_t format = UsesAllowMult(map) ? kFormatWithAllowMult : kFormat;
@@ -120,11 +124,9 @@ void Apply(const BucketPropertiesChange& change, BucketProperties* properties) {
   set(change.node_confirms, &properties->node_confirms);
   properties->basic_quorum = change.basic_quorum.value_or(properties->basic_quorum);
   properties->notfound_ok = change.notfound_ok.value_or(properties->notfound_ok);
-  properties->allow_mult = change.allow_mult.value_or(properties->allow_mult);
-}
-
-bool UsesAllowMult(const BucketMap& overrides) {
-  return std::ranges::any_of(overrides, [](const auto& entry) { return entry.second.set.allow_mult.has_value(); });
+  if (!change.allow_mult) return;
+  properties->allow_mult = *change.allow_mult;
+  properties->siblings_on_conflict = false;
 }
 
 uint64_t HashOfAllowMult(const BucketMap& overrides) {
@@ -142,6 +144,7 @@ BucketProperties PropertiesOf(const BucketType& type, const BucketMap& overrides
   properties.policy = type.policy;
   properties.datatype = type.datatype;
   properties.allow_mult = AllowMultOf(type);
+  properties.siblings_on_conflict = type_name == kDefaultType;
   // dw is free only if every acknowledged write is synced anyway.
   if (type.durability != BucketType::Durability::kSync) properties.dw = QuorumValue::Number(0);
   if (overrides.empty()) return properties;
@@ -153,12 +156,12 @@ BucketProperties PropertiesOf(const BucketType& type, const BucketMap& overrides
 }
 
 bool HidesSiblings(const BucketType& type, const BucketMap& overrides, size_t buckets_max, const ObjectKey& key) {
-  if (PropertiesOf(type, overrides, key.type, key.bucket).allow_mult) return false;
+  const BucketProperties properties = PropertiesOf(type, overrides, key.type, key.bucket);
+  if (properties.allow_mult || properties.siblings_on_conflict) return false;
   if (type.policy == ConflictPolicy::kSiblings) return true;
-  // A bucket that was reset keeps its entry until the table is full, and some entry keeps allow_mult for good.
-  const bool was_changed = overrides.contains({key.type, key.bucket}) || overrides.contains({key.type, {}}) ||
-                           overrides.size() >= buckets_max;
-  return was_changed && UsesAllowMult(overrides);
+  // A bucket that was reset keeps its entry until the table is full.
+  return overrides.contains({key.type, key.bucket}) || overrides.contains({key.type, {}}) ||
+         overrides.size() >= buckets_max;
 }
 
 Status BucketTable::Set(const std::string& type, const std::string& bucket, const BucketPropertiesChange& change,

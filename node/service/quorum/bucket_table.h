@@ -24,15 +24,13 @@ struct BucketOverride {
 // By type and bucket. An empty bucket is the type itself, whose properties are the defaults of its buckets.
 using BucketMap = std::map<std::pair<std::string, std::string>, BucketOverride>;
 
-// Whether the property is set for any bucket.
-bool UsesAllowMult(const BucketMap& overrides);
-// Of where and how the property is set. 0: nowhere.
+// Of where and how allow_mult is set. 0: nowhere.
 uint64_t HashOfAllowMult(const BucketMap& overrides);
 // Riak's defaults, the type's N and conflict policy, and the properties set for the type, then those for the bucket.
 BucketProperties PropertiesOf(const BucketType& type, const BucketMap& overrides, const std::string& type_name,
                               const std::string& bucket);
 // Whether objects in the bucket may have siblings of which reads show only the latest. Under last-writer-wins they have
-// none, unless allow_mult was once switched on. `buckets_max`: of the table.
+// none, unless the bucket once had other properties. `buckets_max`: of the table.
 bool HidesSiblings(const BucketType& type, const BucketMap& overrides, size_t buckets_max, const ObjectKey& key);
 // Whether no property is set.
 bool IsEmpty(const BucketPropertiesChange& change);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "node/core/replication/quorum.h"
+
 namespace dynamo {
 
 NodeId FirstUsableOwner(const ShardContext& shard, const ReplicaPlan& plan) {
@@ -26,6 +28,22 @@ NodeId FirstOwnerInCluster(const ShardContext& shard, const PreferenceList& list
     return shard.TakesWrites(node) || shard.view()->reached_by_others.contains(node);
   };
   return FirstUsableOwner(shard, PlanReplicas(list, /*sloppy=*/false, may_run));
+}
+
+uint32_t ReadQuorumBeforeWrite(ShardContext& shard, const PlacedKey& key, uint32_t w,
+                               const BucketProperties& properties) {
+  const std::vector<NodeId>& owners = shard.PreferenceListOf(key).owners;
+  const auto n = static_cast<uint32_t>(owners.size());
+  const auto up = std::ranges::count_if(owners, [&](NodeId node) { return shard.IsUp(node); });
+  const uint32_t overlapping = n - std::min(w, n) + 1;
+  return std::max(Resolve({}, properties.r, n), std::min(overlapping, static_cast<uint32_t>(up)));
+}
+
+TimePoint HeardAfterPauseAt(ShardContext& shard) { return shard.pauses.LastEnd(shard.Now()) + PauseWatch::kUntilHeard; }
+
+Status CheckNotPausedSince(ShardContext& shard, TimePoint read_at) {
+  if (read_at >= shard.pauses.LastEnd(shard.Now())) return {};
+  return Fail(Errc::kUnavailable, "this node was paused after it has read the key");
 }
 
 NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except) {

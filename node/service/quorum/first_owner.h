@@ -3,6 +3,7 @@
 #pragma once
 
 #include "node/core/topology/preference_list.h"
+#include "node/env/handler/request_handler.h"
 #include "node/service/base/placed_key.h"
 #include "node/service/base/shard_context.h"
 
@@ -14,6 +15,15 @@ namespace dynamo {
 NodeId FirstUsableOwner(const ShardContext& shard, const ReplicaPlan& plan);
 // Likewise among all owners that take writes, also those that only other nodes reach.
 NodeId FirstOwnerInCluster(const ShardContext& shard, const PreferenceList& list);
+
+// The R of a read on which a write builds. That read must find the last write, also if other reads ask fewer nodes: of
+// the owners that are up it asks so many that one of W is among them.
+uint32_t ReadQuorumBeforeWrite(ShardContext& shard, const PlacedKey& key, uint32_t w,
+                               const BucketProperties& properties);
+// When such a read may begin. After a pause of this node, another owner runs the key's writes until it hears of it.
+TimePoint HeardAfterPauseAt(ShardContext& shard);
+// kUnavailable: another owner may have run writes of the key since this node has read it.
+Status CheckNotPausedSince(ShardContext& shard, TimePoint read_at);
 
 // An owner that takes writes, other than this node.
 NodeId AnotherOwnerOf(ShardContext& shard, const PlacedKey& key, NodeId except = {});

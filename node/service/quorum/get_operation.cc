@@ -309,19 +309,36 @@ bool GetOperation::AwaitsWritableOwner() const {
 
 bool GetOperation::AwaitsReliableOwners() const {
   if (outstanding_ == 0 || out_of_patience_ || reconciler_.verdict() != Verdict::kMet) return false;
-  const auto is_doubtful = [](const Asked& asked) { return asked.has_nothing && asked.may_have_lost; };
-  const bool after_loss = std::ranges::any_of(asked_, is_doubtful, &decltype(asked_)::value_type::second);
-  if (!after_loss && !MayBePatched(plan_.key->key)) return false;
+  if (!IsAfterLoss() && !MayBePatched(plan_.key->key)) return false;
   uint32_t answered = 0;
   bool may_answer = false;
   for (const auto& [node, asked] : asked_) {
     if (asked.fallback_for) continue;
-    answered += asked.answered && !is_doubtful(asked);
+    answered += asked.answered && !asked.may_have_lost;
     may_answer = may_answer || (!asked.answered && !asked.replaced && asked.outstanding > 0);
   }
   if (answered < std::max(plan_.quorum.r, plan_.owners_awaited) && may_answer) return true;
   // The digest that was awaited is of no use until its object is here.
   return patience_ != 0 && (fetching_ > 0 || (data_node_ && awaited_) || !fetches_);
+}
+
+bool GetOperation::IsAfterLoss() const {
+  return std::ranges::any_of(asked_, [](const auto& entry) { return entry.second.may_have_lost; });
+}
+
+// If all owners have answered, fetching the lost objects would find no more. But that none has an object says nothing
+// if all have lost some.
+bool GetOperation::RestsOnLostObjects() const {
+  if (!IsAfterLoss()) return false;
+  size_t intact = 0, owners = 0;
+  for (const auto& [node, asked] : asked_) {
+    if (!asked.answered || !reconciler_.Includes(node)) continue;
+    if (!asked.fallback_for) ++owners;
+    if (!asked.may_have_lost && (!asked.fallback_for || !asked.has_nothing)) ++intact;
+  }
+  if (intact >= plan_.quorum.r) return false;
+  if (owners < shard_->PreferenceListOf(*plan_.key).owners.size()) return true;
+  return intact == 0 && reconciler_.joined().empty();
 }
 
 bool GetOperation::MayBeDamagedOnAllOwners() const {
@@ -412,6 +429,7 @@ Result<ReadState> GetOperation::Finish() {
       error.message += " (with notfound_ok=false, the owners that lack the object do not count)";
     return Fail(std::move(error));
   }
+  if (RestsOnLostObjects()) return Fail(MayHaveLostObjects());
   ReadState state{reconciler_.joined(), {shard_->self, took_part_}};
   if (outstanding_ > 0 && !room_for_repair_) Linger();
   return state;

@@ -89,6 +89,9 @@ class GetOperation : public std::enable_shared_from_this<GetOperation> {
   // Two answers stand for an owner only once that is late: a fallback's hint of a patched key, which may be older than
   // what W owners have acknowledged, and the "not found" of an owner that may have lost the object.
   bool AwaitsReliableOwners() const;
+  bool IsAfterLoss() const;
+  // The quorum is met only with the answers of owners that may have lost the latest state.
+  bool RestsOnLostObjects() const;
   // Whether an owner has a damaged copy, and no owner is known to have a whole one or has failed for another reason.
   // The answer is final once nothing is outstanding.
   bool MayBeDamagedOnAllOwners() const;

@@ -74,6 +74,10 @@ Result<GetPlan> PlanComparison(LocalShard* shard, const KeyPtr& key, const Bucke
 
 bool IsAtOwner(const GetPlan& plan) { return plan.replicas.self && !plan.replicas.self_is_fallback_for; }
 
+bool OwnCopyCounts(const LocalShard& shard, const GetPlan& plan) {
+  return IsAtOwner(plan) && !shard.rolled_back && !shard.lost_objects.MayBeIn(plan.key->partition);
+}
+
 // The other owners whose equal copies complete the read. nullopt: the read has to ask all replicas.
 std::optional<std::vector<NodeId>> OtherOwnersToAsk(LocalShard* shard, const GetPlan& plan) {
   if (plan.deadline < shard->ReplicaDeadline() || plan.owners_awaited != 0) return std::nullopt;
@@ -83,8 +87,9 @@ std::optional<std::vector<NodeId>> OtherOwnersToAsk(LocalShard* shard, const Get
 
 // Whether this node and enough other owners for the read have the object with this digest.
 Async<bool> OwnersHave(LocalShard* shard, const GetPlan* plan, Hash128 digest) {
-  const std::optional<std::vector<NodeId>> others = IsAtOwner(*plan) ? OtherOwnersToAsk(shard, *plan) : std::nullopt;
-  if (!others || others->empty()) co_return others.has_value() && !shard->rolled_back;
+  const std::optional<std::vector<NodeId>> others =
+      OwnCopyCounts(*shard, *plan) ? OtherOwnersToAsk(shard, *plan) : std::nullopt;
+  if (!others || others->empty()) co_return others.has_value();
   const std::optional<OwnerCopy> copy = co_await shard->read_batches.Read(plan->key, &*others, /*bytes_max=*/0);
   co_return copy.has_value() && copy->digest == digest;
 }
@@ -162,10 +167,9 @@ Async<std::optional<std::vector<Bytes>>> VectorsOfOthers(LocalShard* shard, cons
     const Result<peer::ReplicaState> state = ResponseAs<peer::ReplicaState>(std::move(response));
     --asked->outstanding;
     // Two nodes with full disks miss the same writes.
-    const bool counts = state && !(state->read_only() && shard->store.read_only());
+    const bool counts = state && !state->may_have_lost() && !(state->read_only() && shard->store.read_only());
     if (counts && (asked->missing > 0 || awaits_all) && state->reap_generation() == shard->generations.Of(partition)) {
-      const bool has_nothing =
-          state->digest().empty() && state->authoritative() && !state->may_have_lost() && notfound_ok;
+      const bool has_nothing = state->digest().empty() && state->authoritative() && notfound_ok;
       // An object without a vector has to be read, which an empty one brings about.
       if (!state->digest().empty()) asked->seen.push_back(state->seen());
       if (asked->missing > 0 && (!state->digest().empty() || has_nothing)) --asked->missing;
@@ -191,7 +195,7 @@ constexpr Duration kFirstWaitForPatch{500}, kLastWaitForPatch{32'000};
 
 // Whether R replicas have nothing of it that is not here. While it is being changed, their digests differ.
 Async<bool> HasAllOf(LocalShard* shard, const GetPlan* plan) {
-  if (!IsAtOwner(*plan)) co_return false;
+  if (!OwnCopyCounts(*shard, *plan)) co_return false;
   const std::optional<std::vector<Bytes>> others = co_await VectorsOfOthers(shard, plan);
   if (!others || std::ranges::any_of(*others, &Bytes::empty)) co_return false;
   for (Backoff backoff(kFirstWaitForPatch, 2 * kLastWaitForPatch);;) {

@@ -95,7 +95,7 @@ bool ShowsValue(const ShardContext& shard, const ObjectKey& key, std::string_vie
 
 Object AsShown(const ShardContext& shard, const ObjectKey& key, Object object) {
   if (object.siblings.size() <= 1) return object;
-  return AsRead(std::move(object), /*allow_mult=*/!ShowsOnlyLatest(shard, key));
+  return AsRead(std::move(object), {.allow_mult = !ShowsOnlyLatest(shard, key)});
 }
 
 Reapable ReapableOf(const ShardContext& shard, const ObjectKey& key, std::string_view stored) {

@@ -10,7 +10,7 @@ namespace dynamo {
 namespace {
 
 OwnerCopy CopyOfStored(Result<ObjectCache::Found> stored, size_t bytes_max, bool may_be_lost) {
-  if (!stored || (may_be_lost && stored->object == nullptr)) return {};
+  if (!stored || may_be_lost) return {};
   if (bytes_max == 0 || stored->object == nullptr) return {OwnerCopy::Kind::kKnown, stored->digest};
   if (stored->object->size() > bytes_max || IsHeadOfRecords(*stored->object)) return {};
   return {OwnerCopy::Kind::kKnown, stored->digest, std::move(stored->object)};
@@ -59,6 +59,7 @@ OwnerCopy CopyServer::AnswerPeer(std::string_view name, const CopyTerms& terms, 
   // With a full disk this node may have missed the same write as the other owners that are asked.
   if (shard_->store.read_only()) return {};
   const Hash128 position = PositionOfName(name, shard_->topology().ring_seed);
+  if (shard_->lost_objects.MayBeIn(PartitionOf(position, shard_->topology().partitions))) return {};
   const auto cached = terms.bytes_max == 0 ? shard_->store.cache().Peek(position) : std::nullopt;
   if (cached && cached->digest != Hash128{})
     return MayAnswer(position, terms) ? OwnerCopy{OwnerCopy::Kind::kKnown, cached->digest} : OwnerCopy();

@@ -21,6 +21,9 @@ Async<Status> LostObjects::Load() {
   if (!loss) co_return Fail(std::move(loss.error()));
   if (!*loss) co_return Status{};
   loss_ = std::move(**loss);
+  const auto accepted = co_await storage->Get(ColumnFamily::kMeta, kAcceptedLossKey);
+  if (!accepted) co_return Fail(accepted.error());
+  is_accepted_ = *accepted == loss_;
   for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
     if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
     const auto refetched = co_await storage->Get(ColumnFamily::kMeta, RefetchedKey(partition));
@@ -34,6 +37,13 @@ Async<Status> LostObjects::Load() {
 Async<> LostObjects::OnRefetched(PartitionId partition) {
   const Status stored = co_await StoreMeta(shard_->env.storage, RefetchedKey(partition), loss_);
   if (stored) partitions_.erase(partition);
+  if (partitions_.empty() && on_all_refetched_) on_all_refetched_();
+}
+
+Error MayHaveLostObjects() {
+  return {Errc::kUnavailable,
+          "an owner has dropped damaged files, and has not yet fetched their objects from the other owners; see "
+          "dynamoctl doctor"};
 }
 
 }  // namespace dynamo

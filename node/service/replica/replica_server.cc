@@ -22,9 +22,7 @@ peer::Response ResponseOfReplica(LocalShard* shard, const PlacedKey& key) {
 }
 
 void SetDigest(const Hash128& digest, peer::ReplicaState* out) {
-  if (digest == Hash128{}) return;
-  out->set_digest(ToBytes(digest));
-  out->set_may_have_lost(false);
+  if (digest != Hash128{}) out->set_digest(ToBytes(digest));
 }
 
 SharedBytes EncodeDigest(const Result<StateDigest>& state, bool withheld, peer::Response response) {

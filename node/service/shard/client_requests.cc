@@ -138,13 +138,6 @@ Async<Status> ClientRequests::ChangeProperties(std::string type, std::string buc
   if (Status open = CheckOpenToClients(shard_->context(), {type, bucket, {}}); !open) co_return open;
   for (auto* quorum : {&change.r, &change.w, &change.rw}) AtLeastOne(quorum);
   const ShardContext& here = shard_->context();
-  if (change.reset && !change.allow_mult) {
-    // Siblings may stay behind, and HidesSiblings expects them only while some entry has allow_mult.
-    BucketMap others = shard_->router().buckets();
-    const bool used = UsesAllowMult(others);
-    others.erase({type, bucket});
-    if (used && !UsesAllowMult(others)) change.allow_mult = AllowMultOf(*here.TypeOf({type, bucket, {}}));
-  }
   if (Status allowed = CheckAllowMult(here, {type, bucket, {}}, now->allow_mult, change.allow_mult); !allowed)
     co_return allowed;
   BucketProperties wanted = *now;

@@ -71,6 +71,7 @@ Shard::Shard(ShardEnv env, const ServiceConfig* config, ServiceMetrics* metrics,
   anti_entropy_.OnProgress([this](const RepairProgress& progress) {
     if (reports_.on_repair) reports_.on_repair(progress);
   });
+  context_.lost_objects.OnAllRefetched([this] { ReportLostObjects(); });
   unowned_.OnDrained([this] { ReportIfDrained(); });
   unowned_.OnCorrupt([this](const Bytes& storage_key) { anti_entropy_.OnCorrupt(storage_key); });
   transfer_.OnCovered([this](uint64_t since, std::vector<PartitionId> partitions) {
@@ -132,6 +133,7 @@ void Shard::OnTopology(const Topology& topology, const Topology* before) {
 void Shard::OnRolledBack() {
   context_.rolled_back = true;
   context_.serving = false;
+  volume_checked_.Set();
   handoff_.Wake(/*at_once=*/true);
 }
 
@@ -154,6 +156,9 @@ Async<> Shard::LoadAndServe(Shard* shard) {
     shard->loaded_.Set();
     co_await shard->context_.env.Sleep(kLoadRetry);
   }
+  // The other members may be unreachable for long. That must not delay the start.
+  if (!shard->volume_checked_.is_set()) shard->loaded_.Set();
+  co_await shard->volume_checked_.Wait();
   if (shard->context_.rolled_back) {
     shard->context_.env.log.Error("shard_not_serving shard={} reason=volume_rolled_back",
                                   shard->context_.env.link->self());
@@ -169,6 +174,7 @@ Async<> Shard::LoadAndServe(Shard* shard) {
     shard->values_.Start();
     shard->context_.store.StartBackgroundWork();
     shard->ReportHintsSoon();
+    shard->ReportLostObjects();
     if (shard->reports_.on_serving) shard->reports_.on_serving();
   }
   shard->loaded_.Set();
@@ -193,6 +199,10 @@ void Shard::ReportHintsSoon() {
     hint_report_due_ = false;
     if (reports_.on_hints) reports_.on_hints(context_.hints.Counts());
   });
+}
+
+void Shard::ReportLostObjects() const {
+  if (reports_.on_lost_objects) reports_.on_lost_objects(!context_.lost_objects.partitions().empty());
 }
 
 bool Shard::IsDrained() { return context_.departing() && unowned_.drained() && context_.hints.empty(); }

@@ -36,7 +36,9 @@ class Shard {
   void SetBuckets(std::shared_ptr<const BucketMap> buckets);
   // The first view with a topology makes the shard load what it needs to serve.
   void OnView(ClusterViewPtr view);
-  // The volume is stale: the shard never serves again.
+  // The shard serves only after this call.
+  void OnVolumeConfirmed() { volume_checked_.Set(); }
+  // The volume has gone back: the shard never serves again.
   void OnRolledBack();
   // Resumes when the shard has loaded its state; at once if there is no topology yet.
   Async<Status> WaitLoaded();
@@ -70,6 +72,7 @@ class Shard {
   // `before`: nullptr if this is the first.
   void OnTopology(const Topology& topology, const Topology* before);
   void ReportHintsSoon();
+  void ReportLostObjects() const;
   // This node is leaving and owns nothing, and this shard stores neither objects nor hints.
   bool IsDrained();
   void ReportIfDrained();
@@ -99,6 +102,7 @@ class Shard {
   PeerRequests peer_requests_;
   std::map<NodeId, std::string> addresses_;
   Event loaded_;
+  Event volume_checked_{*context_.env.scope};
   Status load_status_;
   bool loading_ = false;
   bool hint_report_due_ = false;

@@ -21,6 +21,8 @@ struct ShardReports {
   std::function<void(uint64_t since, std::vector<PartitionId>)> on_covered;
   // This volume is stale: it still stores objects that all other members have reaped.
   std::function<void()> on_stale_volume;
+  // Whether the shard may lack objects that damaged tables have held.
+  std::function<void(bool lacks)> on_lost_objects;
   // A peer holds another topology than this node.
   std::function<void(NodeId peer)> on_other_epoch;
   // This node is leaving, owns nothing at this epoch, and the shard stores neither objects nor hints.

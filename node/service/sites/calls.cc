@@ -127,9 +127,8 @@ Async<Result<peer::Response>> SiteLinks::Ask(std::string site, Lane lane, peer::
     connection.time_per_byte = std::min(4 * per_byte, kTimePerByteMax);
   if (response && 8 * (shard_->Now() - began) < for_bytes && bytes > kTimedBytesMin)
     connection.time_per_byte = std::max(per_byte / 4, kTimePerByteMin);
-  connection.failed |=
-      number == connection.number &&
-      (response ? response->site_lacks().owners_down() : is_greeting || response.error().code != Errc::kConflict);
+  connection.failed |= number == connection.number && (response ? response->site_lacks().owners_down()
+                                                                : is_greeting || !IsRefusalOfSite(response.error()));
   co_return response;
 }
 

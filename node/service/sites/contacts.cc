@@ -10,6 +10,9 @@ namespace {
 
 constexpr Duration kGreetEvery = std::chrono::seconds(1), kClocksApartMax = std::chrono::seconds(1);
 
+// Of the restores into one type, so that another site cannot make the topology grow without a limit.
+constexpr size_t kOriginsMax = 64;
+
 ClusterId ClusterIn(const peer::SiteState& state) { return {ByteReader(state.cluster()).Hash()}; }
 
 Bytes KeyOfGreeting(const std::string& site) { return "sites/greeting/" + site; }
@@ -40,9 +43,19 @@ uint64_t HashOfTypesIn(const peer::SiteState& state) {
 
 TypesThere TypesIn(const peer::SiteState& state) {
   TypesThere types;
-  for (const peer::SiteState::Type& type : state.types())
-    types[type.name()] = {type.kind(), {type.sites().begin(), type.sites().end()}, type.may_pair()};
+  for (const peer::SiteState::Type& type : state.types()) {
+    TypeThere& there = types[type.name()];
+    there = {type.kind(), {type.sites().begin(), type.sites().end()}, type.may_pair()};
+    for (const std::string& cluster : type.restored_from()) {
+      if (there.restored_from.size() < kOriginsMax) there.restored_from.insert({ByteReader(cluster).Hash()});
+    }
+  }
   return types;
+}
+
+bool HasNewOrigins(const Sharing& sharing, const TypeThere& there) {
+  return sharing.restored_from.size() < kOriginsMax &&
+         !std::ranges::includes(sharing.restored_from, there.restored_from);
 }
 
 }  // namespace
@@ -65,6 +78,8 @@ Async<> SiteContacts::KeepGreeting(std::string site) {
     // One node that restarts there does not make the site unreachable.
     if (!outcome && had_answered) outcome = co_await Greet(site);
     contact.outcome = outcome;
+    const bool has_removed_this_site =
+        !outcome && outcome.error().code == Errc::kWrongCluster && shard_->sites().Remaining().contains(site);
     sites_->PostToAll([site, reached = outcome && !contact.state.stale()](ShardSites* there) {
       there->links.reachable.erase(site);
       if (reached) there->links.reachable.insert(site);
@@ -72,8 +87,10 @@ Async<> SiteContacts::KeepGreeting(std::string site) {
     if (outcome) {
       failures.Worked(shard_->env.log);
       if (answers++ % kStoredEvery == 0) co_await StoreGreeting(site);
+      co_await NoteRemoval(site, {contact.state.removed_from().begin(), contact.state.removed_from().end()});
       co_await Pair(site);
     } else if (shard_->serving) {
+      if (has_removed_this_site) co_await NoteRemoval(site, shard_->sites().TypesWith(site));
       failures.Failed(shard_->env.log, shard_->Now(),
                       fmt::format("site={} error={}", site, Quoted(outcome.error().message)));
     }
@@ -156,8 +173,9 @@ Async<> SiteContacts::Pair(std::string site) {
   // Rule 13: only the sites that it has paired with can tell that this one is not stale.
   std::erase_if(note.types, [&, all = note.types](const auto& type) {
     const Sharing* sharing = topology.sites.SharingOf(type.first);
-    return sharing == nullptr || !sharing->listed.contains(site) || sharing->paired.contains(site) ||
-           !std::ranges::includes(sites_->links.reachable, sharing->paired) ||
+    if (sharing == nullptr || !sharing->listed.contains(site)) return true;
+    if (sharing->paired.contains(site)) return !HasNewOrigins(*sharing, type.second);
+    return !std::ranges::includes(sites_->links.reachable, sharing->paired) ||
            !CheckPairing(topology, type.first, site, all);
   });
   for (const std::string& type : topology.sites.unseeded) {
@@ -167,6 +185,18 @@ Async<> SiteContacts::Pair(std::string site) {
   TopologyChange change{{}, {}, std::move(note)};
   const Result<uint64_t> epoch = co_await sites_->change_topology(std::move(change));
   if (!epoch) shard_->env.log.Debug("site_not_paired site={} error={}", site, Quoted(epoch.error().message));
+}
+
+Async<> SiteContacts::NoteRemoval(std::string site, std::set<std::string> types) {
+  const Sites& sites = shard_->sites();
+  std::erase_if(types, [&](const std::string& type) {
+    return !sites.Lists(type, site) || sites.types.at(type).removed_by.contains(site);
+  });
+  if (types.empty()) co_return;
+  NoteOfSites note{.site = site, .cluster = sites.others.at(site).cluster, .removed_from = std::move(types)};
+  TopologyChange change{{}, {}, std::move(note)};
+  const Result<uint64_t> epoch = co_await sites_->change_topology(std::move(change));
+  if (epoch) shard_->env.log.Warn("site_removed_by site={}", site);
 }
 
 bool SiteContacts::IsSeeded(const std::string& type) {
@@ -179,11 +209,15 @@ bool SiteContacts::IsSeeded(const std::string& type) {
 
 uint64_t SiteContacts::HashOfAllowMult(const std::string& type) const {
   const BucketMap& buckets = router_->buckets();
-  const bool of_type = router_->PropertiesOf(type, "")->allow_mult;
-  uint64_t hash = of_type ? 1 : 0;
+  const ConflictRule of_type = router_->PropertiesOf(type, "")->conflicts();
+  uint64_t hash = of_type.allow_mult ? 1 : 0;
+  if (type == kDefaultType && !of_type.siblings_on_conflict) hash += 2;
   for (auto bucket = buckets.lower_bound({type, ""}); bucket != buckets.end() && bucket->first.first == type;
        ++bucket) {
-    if (bucket->second.set.allow_mult == !of_type) hash = HashOf(bucket->first.second, hash).low;
+    const std::string& name = bucket->first.second;
+    const ConflictRule rule = router_->PropertiesOf(type, name)->conflicts();
+    if (rule == of_type) continue;
+    hash = HashOf(name, rule.allow_mult == of_type.allow_mult ? ~hash : hash).low;
   }
   return hash;
 }
@@ -223,6 +257,10 @@ Async<Result<peer::SiteState>> SiteContacts::StateFor(std::string site) {
     for (const std::string& listed : topology.sites.ListOf(name)) type->add_sites(listed);
     type->set_may_pair(!sharing.has_history || sharing.paired.contains(site));
     type->set_allow_mult(HashOfAllowMult(name));
+    for (const ClusterId origin : sharing.restored_from) type->add_restored_from(ToBytes(origin.value));
+  }
+  for (const auto& [name, sharing] : topology.sites.types) {
+    if (sharing.removed.contains(site)) state->add_removed_from(name);
   }
   co_return state;
 }
@@ -240,9 +278,15 @@ void SiteContacts::Describe(SiteStatus* status) {
     consider(kStale, here ? "it gets nothing from here; " + StaleSite(sites.name, sites.stale_for).message
                           : StaleSite(status->name).message);
   if (!contact.outcome)
-    consider(contact.outcome.error().code == Errc::kConflict ? kRefused : kUnreachable,
-             contact.outcome.error().message);
+    consider(IsRefusalOfSite(contact.outcome.error()) ? kRefused : kUnreachable, contact.outcome.error().message);
   const std::set<std::string> types = sites.TypesWith(status->name);
+  for (const std::string& type : types) {
+    if (!sites.types.at(type).removed_by.contains(status->name)) continue;
+    consider(kRefused,
+             fmt::format("site {0} has removed this site from bucket type {1}, which takes no writes here: use "
+                         "another site, or go on without it after dynamoctl site remove {0} --type {1}",
+                         status->name, type));
+  }
   const TypesThere there = TypesIn(contact.state);
   for (const std::string& type : types) {
     if (const Status pairs = CheckPairing(shard_->topology(), type, status->name, there); !pairs)

@@ -40,6 +40,8 @@ class SiteContacts : public SiteHandler {
   Async<> StoreGreeting(std::string site);
   Status CheckBelongs(const std::string& site, const peer::SiteState& state) const;
   Async<> Pair(std::string site);
+  // The site has removed this one from these types.
+  Async<> NoteRemoval(std::string site, std::set<std::string> types);
   bool IsSeeded(const std::string& type);
   uint64_t HashOfAllowMult(const std::string& type) const;
   void Describe(SiteStatus* status);

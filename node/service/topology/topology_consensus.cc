@@ -7,28 +7,27 @@
 
 #include "node/env/async/awaited.h"
 #include "node/protocol/messages.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/membership/cluster_view.h"
 #include "node/service/membership/peer_call.h"
 
 namespace dynamo {
 
 TopologyConsensus::TopologyConsensus(ShardEnv env, ConsensusConfig config, const StoredIdentity& identity,
-                                     Membership* membership, std::function<void()> on_rolled_back)
+                                     Membership* membership, const VolumeCheck* volume)
     : env_(env),
       config_(config),
       self_(identity.node),
       membership_(membership),
-      voter_(env, config, identity.node, membership, std::move(on_rolled_back)),
+      voter_(env, config, identity.node, membership, volume),
       force_(std::move(env), {}, identity.node, membership) {
   last_ballot_.boot = identity.boot_number;
   last_ballot_.node = identity.node;
-  if (identity.rolled_back) voter_.Disable();
 }
 
 Async<Status> TopologyConsensus::Start() {
   Status loaded = co_await voter_.Load();
   if (!loaded) co_return loaded;
-  env_.scope->Spawn(voter_.ConfirmVolume());
   finishing_.Wake();
   co_return Status{};
 }
@@ -43,7 +42,6 @@ void TopologyConsensus::OnRequest(NodeId from, const peer::Request& request, Res
     if (Status can = CheckCanPropose(); !can) return respond(EncodeFailure(can.error()));
     return force_.OnPrepare(from, request.prepare_force(), respond);
   }
-  if (request.has_voter_check()) return voter_.OnCheck(from, respond);
   auto vote = FromProto(request.vote());
   if (!vote) {
     voter_.CountRefused("malformed");
@@ -59,7 +57,11 @@ Async<Result<uint64_t>> TopologyConsensus::Change(TopologyChange change) {
   if (Status can = CheckCanPropose(); !can) co_return Fail(std::move(can.error()));
   ++changes_in_flight_;
   const uint64_t at_ms = env_.clock->WallNow() / 1000;
-  if (auto* accepted = std::get_if<AcceptLoss>(&change.what)) accepted->loss.at_ms = at_ms;
+  if (auto* accepted = std::get_if<AcceptLoss>(&change.what)) {
+    accepted->loss.at_ms = at_ms;
+    accepted->may_mark_replicas =
+        topology()->NeedsFormat10() || CheckMembersSupport(*membership_->view(), kRelease040Version, "").has_value();
+  }
   if (auto* forced = std::get_if<ForceTopology>(&change.what)) forced->loss.at_ms = at_ms;
   const bool by_force = std::holds_alternative<ForceTopology>(change.what);
   auto outcome = by_force ? co_await force_.Run(std::move(change)) : co_await RunChange(std::move(change));
@@ -70,7 +72,7 @@ Async<Result<uint64_t>> TopologyConsensus::Change(TopologyChange change) {
 Status TopologyConsensus::CheckCanPropose() const {
   if (!topology()) return Fail(Errc::kUnavailable, "this node has not joined a cluster");
   if (voter_.disabled()) {
-    return Fail(Errc::kUnavailable, "this node's volume was restored from an old snapshot: use another node");
+    return Fail(Errc::kUnavailable, "this node's volume has lost acknowledged writes: use another node");
   }
   return {};
 }
@@ -86,6 +88,8 @@ Async<Result<uint64_t>> TopologyConsensus::RunChange(TopologyChange change) {
     const bool behind = !changed && change.epoch && *change.epoch > base->version.epoch;
     if (!changed && !behind) co_return Fail(std::move(changed.error()));
     if (changed && !changed->next) co_return changed->epoch;
+    if (Status readable = changed ? CheckMembersRead(*membership_->view(), *changed->next) : Status(); !readable)
+      co_return Fail(std::move(readable.error()));
     if (env_.clock->Now() >= progress.deadline) {
       co_return behind ? Fail(std::move(changed.error())) : Fail(ErrorOf(progress));
     }

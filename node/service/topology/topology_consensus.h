@@ -5,7 +5,6 @@
 // never wait for a decision.
 #pragma once
 
-#include <functional>
 #include <memory>
 
 #include "node/core/paxos/proposer.h"
@@ -21,14 +20,14 @@ namespace dynamo {
 
 class TopologyConsensus {
  public:
-  // All arguments outlive this object. `on_rolled_back`: see TopologyVoter.
+  // All arguments outlive this object.
   TopologyConsensus(ShardEnv env, ConsensusConfig config, const StoredIdentity& identity, Membership* membership,
-                    std::function<void()> on_rolled_back);
+                    const VolumeCheck* volume);
 
   // Loads the stored state of the voter and starts the background loops.
   Async<Status> Start();
 
-  // Handles Vote, VoterCheck and PrepareForce; refuses requests of non-members.
+  // Handles Vote and PrepareForce; refuses requests of non-members.
   void OnRequest(NodeId from, const peer::Request& request, Responder respond);
 
   // Returns the epoch that contains the change, once it is decided and stored here.
@@ -38,10 +37,6 @@ class TopologyConsensus {
   // kTimeout: too few voters answered in time, but the change may still be decided:
   // repeat it with the same operation id.
   Async<Result<uint64_t>> Change(TopologyChange change);
-
-  // The volume is stale (restored from a snapshot): this node stops voting and
-  // proposing for good.
-  void Disable() { voter_.Disable(); }
 
  private:
   using Phase = Proposer::Phase;

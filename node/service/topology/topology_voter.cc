@@ -6,7 +6,6 @@
 #include "node/env/synced_write.h"
 #include "node/protocol/messages.h"
 #include "node/service/membership/membership_volume.h"
-#include "node/service/membership/peer_call.h"
 
 namespace dynamo {
 namespace {
@@ -16,12 +15,8 @@ constexpr char kStateKey[] = "register";
 }  // namespace
 
 TopologyVoter::TopologyVoter(ShardEnv env, ConsensusConfig config, NodeId self, Membership* membership,
-                             std::function<void()> on_rolled_back)
-    : env_(std::move(env)),
-      config_(config),
-      self_(self),
-      membership_(membership),
-      on_rolled_back_(std::move(on_rolled_back)) {}
+                             const VolumeCheck* volume)
+    : env_(std::move(env)), config_(config), self_(self), membership_(membership), volume_(volume) {}
 
 Async<Status> TopologyVoter::Load() {
   const auto stored = co_await env_.storage->Get(ColumnFamily::kMeta, kStateKey);
@@ -43,48 +38,6 @@ void TopologyVoter::CountRefused(const char* reason) const {
       .Add();
 }
 
-Async<> TopologyVoter::ConfirmVolume() {
-  while (!volume_confirmed_ && !disabled_) {
-    const auto topology = this->topology();
-    if (topology && IsVoter(*topology, self_)) {
-      // This node counts as one of the majority.
-      if (confirmed_by_.size() >= topology->voters.size() / 2) {
-        volume_confirmed_ = true;
-        co_return;
-      }
-      for (NodeId voter : topology->voters) {
-        if (voter != self_ && !confirmed_by_.contains(voter)) env_.scope->Spawn(ConfirmWith(voter));
-      }
-    }
-    co_await env_.Sleep(config_.check_interval);
-  }
-}
-
-Async<> TopologyVoter::ConfirmWith(NodeId voter) {
-  peer::Request request;
-  request.mutable_voter_check();
-  const TimePoint deadline = env_.clock->Now() + config_.check_interval;
-  const auto answer = co_await Ask(env_, voter, EncodeRequest(request), deadline);
-  if (!answer || !answer->has_voter_memory()) co_return;
-  const uint64_t own = membership_->view()->nodes.at(self_).incarnation;
-  if (answer->voter_memory().incarnation() > own) {
-    env_.log.Error("volume_rolled_back incarnation={:x} voter_remembers={:x}", own,
-                   answer->voter_memory().incarnation());
-    on_rolled_back_();
-  } else {
-    confirmed_by_.insert(voter);
-  }
-}
-
-void TopologyVoter::OnCheck(NodeId from, const Responder& respond) const {
-  peer::Response response;
-  response.mutable_voter_memory();
-  const auto& nodes = membership_->view()->nodes;
-  const auto known = nodes.find(from);
-  if (known != nodes.end()) response.mutable_voter_memory()->set_incarnation(known->second.incarnation);
-  respond(EncodeResponse(response));
-}
-
 void TopologyVoter::OnVote(NodeId from, VoteRequest request, Responder respond) {
   if (request.ballot.node != from) {
     CountRefused("malformed");
@@ -99,12 +52,12 @@ Status TopologyVoter::CheckVote(const Topology* topology, const VoteRequest& req
     return Fail(code, "node " + ToString(self_) + " does not vote: " + why);
   };
   if (topology == nullptr) return refuse(Errc::kUnavailable, "no_cluster", "it has not joined a cluster");
-  if (disabled_) return refuse(Errc::kUnavailable, "rolled_back", "its volume was restored from an old snapshot");
+  if (disabled()) return refuse(Errc::kUnavailable, "rolled_back", "its volume has lost acknowledged writes");
   const bool takes_part = request.decision == NextDecision(topology->version);
   if (takes_part && !IsVoter(*topology, self_)) {
     return refuse(Errc::kInvalidArgument, "no_voter", "it is not a voter of the current topology");
   }
-  if (takes_part && !volume_confirmed_) {
+  if (takes_part && !volume_->IsConfirmedByMost(topology->voters)) {
     return refuse(Errc::kUnavailable, "not_sure", "the other voters have not confirmed yet that its volume is current");
   }
   if (!takes_part || request.topology.empty()) return {};

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "node/service/membership/volume_check.h"
 #include "tests/sim/cluster/chaos.h"
 
 namespace dynamo::sim {
@@ -11,6 +12,26 @@ namespace {
 
 constexpr Duration kRestoreAfterMax{20'000'000};
 constexpr int64_t kReserveMax = 20'000;
+
+Bytes MetaOf(const SimDisk& disk, const Bytes& key) {
+  const SimDisk::Family& meta = disk.durable(ColumnFamily::kMeta);
+  const auto found = meta.find(key);
+  return found == meta.end() ? Bytes() : found->second;
+}
+
+// Each other member has a mark on stable storage that the disk of this node lacks.
+bool AllMembersCanProveLoss(SimCluster& cluster, size_t index) {
+  const SimDisk& disk = cluster.node(index).disk();
+  std::optional<VolumeHistory> history = VolumeHistory::Decode(MetaOf(disk, kVolumeHistoryKey));
+  if (!history || !cluster.IsMember(index)) return false;
+  history->BeginRun(history->MarkAt(0).boot + 1, /*run=*/0, disk.position());
+  const Bytes key = Bytes(kVolumeMarkPrefix) + ToString(cluster.IdOf(index));
+  for (size_t other = 0; other < cluster.size(); ++other) {
+    if (other == index || !cluster.IsMember(other)) continue;
+    if (!history->Lacks(DecodeVolumeMark(MetaOf(cluster.node(other).disk(), key)))) return false;
+  }
+  return true;
+}
 
 }  // namespace
 
@@ -116,8 +137,7 @@ void Chaos::WipeNow(size_t index) {
   ++cluster_->faults()[FaultKind::kWipe];
 }
 
-// The snapshot is restored some time after it was taken. The node may have restarted in between: peers recognise a
-// stale volume only by its boot number.
+// The disk goes back to the snapshot some time after that was taken. The node may have restarted in between.
 void Chaos::RollBack() {
   const auto index = DrawDiskToHurt();
   if (!index) return;
@@ -125,12 +145,18 @@ void Chaos::RollBack() {
   const Duration restore = Length(kRestoreAfterMax), down = Length(plan_.crash_max);
   Say(fmt::format("snapshot of the disk of node {}", *index));
   node.disk().TakeSnapshot();
-  if (rng_.Chance(0.7)) RestartAgain(*index, {restore / 4, restore / 4});
-  After(restore, [this, &node, index = *index, down] {
+  if (rng_.Chance(0.5)) RestartAgain(*index, {restore / 4, restore / 4});
+  const bool cuts_log = rng_.Chance(0.3);
+  After(restore, [this, &node, index = *index, down, cuts_log] {
     if (!node.disk().has_snapshot() || !MayHurt(index)) return;
-    Say(fmt::format("snapshot restored on the disk of node {}, back in {} ms", index, down.count() / 1000));
     if (node.running()) node.Crash();
     node.disk().RestoreSnapshot();
+    const bool is_witnessed = AllMembersCanProveLoss(*cluster_, index);
+    const bool is_cut = cuts_log || (!is_witnessed && plan_.losses_are_evident);
+    if (is_witnessed) node.disk().SetLossIsEvident();
+    if (is_cut) node.disk().NoticeLostLog();
+    Say(fmt::format("{} on the disk of node {}, back in {} ms",
+                    is_cut ? "log cut at the snapshot" : "snapshot restored", index, down.count() / 1000));
     ++cluster_->faults()[FaultKind::kRollback];
     StartAfter(down, index);
   });

@@ -88,6 +88,7 @@ SimCluster::SimCluster(SimWorld* world, SimClusterConfig config)
     node.shards = config_.shards;
     for (size_t seed = 0; seed < std::min(config_.nodes, config_.seeds); ++seed) node.seeds.push_back(address(seed));
     node.service = config_.service;
+    if (config_.spares == 0) node.service.rebuilds_volume = false;
     node.service.self.name = "node" + std::to_string(index + 1);
     node.service.self.zone = "zone" + std::to_string(index % config_.zones + 1);
     node.service.self.peer_address = address(index);
@@ -169,9 +170,12 @@ bool SimCluster::IsWhole() {
 }
 
 uint32_t SimCluster::DisksHurt() {
-  return static_cast<uint32_t>(std::ranges::count_if(
-             nodes_, [](const auto& node) { return node->disk().lost() || node->disk().spoiled(); })) +
-         disks_renewed_;
+  uint32_t hurt = disks_renewed_;
+  for (const auto& node : nodes_) {
+    const SimDisk& disk = node->disk();
+    hurt += disk.erasures() + (disk.lost() || disk.spoiled() ? 1 : 0);
+  }
+  return hurt;
 }
 
 NodeId SimCluster::IdOf(size_t index) {

@@ -36,7 +36,7 @@ enum class FaultKind : uint8_t {
   kBitFlip,
   kSlowDisk,
   kWipe,
-  kRollback,  // An old snapshot is restored.
+  kRollback,  // An old snapshot is restored, or the log loses its synced end.
   kDiskSwap,  // Two nodes get each other's disk.
   // Wall clocks.
   kSkew,

@@ -165,6 +165,8 @@ bool Invariants::Reaps(size_t disk, const Key& key) const {
 void Invariants::OnVisible(size_t disk, const WriteOps& ops) {
   CatchUp();
   LookAtRing();
+  if (SimNode& node = cluster_->node(disk); node.disk().loss_is_evident() && node.started() && node.admin().Ready())
+    report_({"P30", "", fmt::format("node {} serves, although it can know that its disk has gone back", disk)});
   for (const std::string& wrong : DroppedTooEarly(*cluster_, disk, ops)) report_({"P10", "", wrong});
   for (const WriteOp& op : ops) {
     const Entry entry = Find(op.family, op.key);

@@ -6,11 +6,12 @@
 #include <utility>
 
 #include "node/core/values/key_text.h"
+#include "tests/sim/cluster/workload.h"
 
 namespace dynamo::sim {
 namespace {
 
-constexpr std::string_view kType = "default";  // No other clients use it.
+constexpr std::string_view kType = "default";  // Other clients use only the bucket of Workload.
 constexpr std::string_view kBucket = "keys";   // Its keys are listed. Each other bucket has a single key.
 constexpr int kFirstLister = 2001;             // Above the clients of the other workloads.
 constexpr int kStay = 16, kComeAndGo = 12;
@@ -127,7 +128,8 @@ void ListingWorkload::Check(const std::vector<std::string>& names, bool buckets)
     if (!Ascends(names[i - 1], names[i], buckets)) wrong(names[i], "has it twice, or out of order");
   }
   for (const std::string& name : names) {
-    const bool known = stay_.contains(name) || written_.contains(name) || (buckets && name == kBucket);
+    const bool is_bucket = name == kBucket || name == Workload::kBucket;
+    const bool known = stay_.contains(name) || written_.contains(name) || (buckets && is_bucket);
     if (!known) wrong(name, "has it, though it was never written");
   }
   for (const ObjectKey& key : found_ ? keys() : std::vector<ObjectKey>()) {

@@ -10,6 +10,7 @@ namespace {
 
 // How often another release has run since the last start.
 constexpr double kOtherReleases = 0.1;
+constexpr Duration kDrainTime{100'000};
 
 SimDiskConfig WithBug(const SimNodeConfig& config) {
   SimDiskConfig disk = config.disk;
@@ -58,6 +59,7 @@ SimNode::~SimNode() {
 
 void SimNode::Start() {
   DYNAMO_CHECK(!run_);
+  disk_.EraseIfOrdered();
   // Another start would hide from peers that a lost disk is stale.
   if (++starts_ > 1 && config_.runs_other_releases && releases_.Chance(kOtherReleases) && !disk_.lost())
     RunReleaseWithoutNames(&disk_, &releases_);
@@ -95,6 +97,7 @@ void SimNode::Start() {
     envs.push_back(env);
   }
   run_->service = std::make_unique<NodeService>(config_.service, envs, run_->seeds.get());
+  run_->service->OnRestartWanted([this] { OnRestartWanted(); });
   if (on_start_) on_start_(*run_->service);
   run_->shards[0]->scope.Spawn(StartService(run_->service.get(), &run_->outcome));
   world_->Settle();
@@ -127,6 +130,15 @@ void SimNode::OnSyncFailed() {
     if (!run_ || run_->process != process) return;
     Crash();
     stopped_itself_ = true;
+  });
+}
+
+// The node first finishes its requests.
+void SimNode::OnRestartWanted() {
+  world_->At(kNobody, world_->now() + kDrainTime, [this, process = run_->process] {
+    if (!run_ || run_->process != process) return;
+    Crash();
+    Start();
   });
 }
 

@@ -119,6 +119,7 @@ class SimNode {
   };
 
   void OnSyncFailed();
+  void OnRestartWanted();
 
   SimWorld* world_;
   SimNetwork* network_;

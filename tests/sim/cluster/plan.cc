@@ -263,9 +263,9 @@ void DrawConsistent(Rng rng, bool always, Plan* plan) {
   consistent.clients = static_cast<int>(rng.Between(3, 8));
   consistent.n_val = plan->cluster.n_val % 2 == 0 ? 3 : plan->cluster.n_val;
   consistent.disturbances = rng.Chance(0.5) ? 0 : 0.03;
-  // Administrators may make N 3, and a disk that forgets its votes unnoticed can break any majority.
+  // Administrators may make N 3.
   plan->chaos.disks_hurt_max = std::min(plan->chaos.disks_hurt_max, 1u);
-  plan->chaos.enabled[static_cast<int>(FaultKind::kRollback)] = false;
+  plan->chaos.losses_are_evident = true;
 }
 
 void DrawLog(Rng rng, bool always, Plan* plan) {

@@ -100,6 +100,8 @@ struct ChaosPlan {
   int64_t wall_drift_ppm_max = 50'000;
   // How many disks may be lost or damaged. With more, a write that only W disks have could be lost.
   uint32_t disks_hurt_max = 0;
+  // A disk goes back only so that its node can notice it. One that forgets its votes unnoticed can break any majority.
+  bool losses_are_evident = false;
   NetworkConfig noise;  // Rates during noise.
   Duration skew_max{3'600'000'000};
   Duration duration{120'000'000};

@@ -39,7 +39,7 @@ class ReplicaRun {
     if (rng_.Chance(0.5)) cluster.service.outbox_bytes_max = rng_.Chance(0.5) ? 600 : 3000;
     ChaosPlan& chaos = plan->chaos;
     chaos.disks_hurt_max = chaos.ChangesRing() && cluster.n_val >= 3 ? 1 : 0;
-    chaos.enabled[static_cast<int>(FaultKind::kRollback)] = false;
+    chaos.losses_are_evident = true;
     if (disaster_ == Disaster::kRollback && site == victim_) std::ranges::fill(chaos.enabled, false);
   }
 

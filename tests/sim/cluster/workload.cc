@@ -40,7 +40,8 @@ Workload::Workload(SimCluster* cluster, WorkloadPlan plan, std::function<void(co
     const bool lww = rng.Chance(plan_.lww_keys);
     std::string type(lww ? "lww" : "siblings");
     if (i % 2 == 0) type += SuffixOf(plan_.durability);
-    keys_.push_back({std::move(type), "bucket", "key" + std::to_string(i)});
+    if (i % 4 == 1 && !lww) type = kDefaultType;
+    keys_.push_back({std::move(type), std::string(kBucket), "key" + std::to_string(i)});
     history_.SetPolicy(ToString(keys_.back()), lww ? oracle::Policy::kLastWriterWins : oracle::Policy::kSiblings);
   }
 }
@@ -77,7 +78,8 @@ Async<> Workload::Operate(int id, Rng stream, std::string* concerned) {
   if (co_await Misbehave(client, key)) co_return;
   int draw = static_cast<int>(rng.Below(100));
   if ((draw -= plan_.blind_puts) < 0) co_return co_await Put(client, key, {});
-  if ((draw -= plan_.blind_deletes) < 0) co_return co_await Delete(client, key, std::nullopt);
+  if ((draw -= plan_.blind_deletes) < 0 && key.type != kDefaultType)
+    co_return co_await Delete(client, key, std::nullopt);
   if ((draw -= plan_.stale_puts) < 0) {
     ++cluster_->faults()[FaultKind::kStaleContext];
     co_return co_await Put(client, key, client->memories[key]);
@@ -128,6 +130,7 @@ Async<bool> Workload::Read(Client* client, const ObjectKey& key) {
     co_return false;
   }
   ++counts_.reads;
+  if (reply->object.never_written()) absent_contexts_[key] = reply->context;
   const oracle::Observation seen = Observe(key, reply->object);
   if (say_) say_(fmt::format("client {} get {} at {}:{}", client->id, ToString(key), node, Show(seen)));
   client->memories[key] = {reply->context, oracle::ContextOf(seen)};
@@ -166,12 +169,29 @@ Async<> Workload::Put(Client* client, ObjectKey key, Memory memory) {
   static_cast<void>(co_await PutOnce(client->id, rng.Fork(), std::move(request), id));
 }
 
+// No write of the key precedes the first read that has not found it.
+Async<Result<Bytes>> Workload::ContextOfAbsent(SimCluster* site, size_t node, ObjectKey key, Duration limit) {
+  if (absent_contexts_.contains(key)) co_return absent_contexts_[key];
+  const auto reply = co_await site->Get(node, {key, {}}, limit);
+  if (!reply) co_return Fail(reply.error());
+  co_return absent_contexts_.try_emplace(key, reply->context).first->second;
+}
+
 Async<Status> Workload::PutOnce(int client, Rng rng, PutRequest request, oracle::WriteId id) {
   const ObjectKey key = request.key;
   SimCluster* const site = DrawSite(rng);
   const size_t node = rng.Below(site->size());
   const Duration timeout = DrawTimeout(plan_, rng);
   request.options = WriteOptionsOf(PlanAt(site), timeout);
+  if (key.type == kDefaultType && request.context.empty()) {
+    const Result<Bytes> absent = co_await ContextOfAbsent(site, node, key, timeout + kExtraWait);
+    if (!absent) {
+      const Status unsent = Fail(Errc::kUnavailable, absent.error().message);
+      EndWrite(site, id, unsent, std::nullopt);
+      co_return unsent;
+    }
+    request.context = *absent;
+  }
   if (say_) say_(fmt::format("client {} put {} at {}: write {}", client, ToString(key), node, id));
   const auto reply = co_await site->Put(node, std::move(request), timeout + kExtraWait);
   std::optional<oracle::LwwOrder> order;

@@ -16,6 +16,8 @@ namespace dynamo::sim {
 
 class Workload {
  public:
+  static constexpr std::string_view kBucket = "bucket";
+
   // `say` (may be empty) gets a line for each operation.
   Workload(SimCluster* cluster, WorkloadPlan plan, std::function<void(const std::string&)> say);
 
@@ -67,6 +69,8 @@ class Workload {
   Async<bool> Read(Client* client, const ObjectKey& key);
   Async<> Put(Client* client, ObjectKey key, Memory memory);
   Async<> Delete(Client* client, ObjectKey key, std::optional<Memory> memory);
+  // Keys of the type `default` are judged like those with siblings, so a write that has seen nothing sends this.
+  Async<Result<Bytes>> ContextOfAbsent(SimCluster* site, size_t node, ObjectKey key, Duration limit);
   Async<Status> PutOnce(int client, Rng rng, PutRequest request, oracle::WriteId id);
 
   // ---- workload_faults.cc: misuse. Misbehave returns whether it did something.
@@ -88,6 +92,7 @@ class Workload {
   WorkloadPlan plan_;
   std::function<void(const std::string&)> say_;
   std::vector<ObjectKey> keys_;
+  std::map<ObjectKey, Bytes> absent_contexts_;
   std::map<const SimCluster*, EndListener> on_end_;
   oracle::History history_;
   OperationCounts counts_;

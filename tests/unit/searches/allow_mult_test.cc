@@ -60,7 +60,7 @@ class History {
     switch (random_.Below(7)) {
       case 0: node.allow_mult = !node.allow_mult; break;
       case 1: session = {}; break;
-      case 2: session = {ContextOf(AsRead(node.object, node.allow_mult)), node.seen}; break;
+      case 2: session = {ContextOf(AsRead(node.object, {.allow_mult = node.allow_mult})), node.seen}; break;
       case 3:
       case 4: WriteAt(node, session); break;
       default: node.object = Join(node.object, other.object); node.seen.insert(other.seen.begin(), other.seen.end());
@@ -70,8 +70,8 @@ class History {
 
   void Check() {
     for (const Node& node : nodes_) {
-      ASSERT_EQ(ValuesOf(AsRead(node.object, true)), VisibleIn(node.seen));
-      const std::set<std::string> one = ValuesOf(AsRead(node.object, false));
+      ASSERT_EQ(ValuesOf(AsRead(node.object, {.allow_mult = true})), VisibleIn(node.seen));
+      const std::set<std::string> one = ValuesOf(AsRead(node.object, {.allow_mult = false}));
       ASSERT_EQ(one, LatestOf(node.seen));
       ASSERT_EQ(DecodeObject(EncodeObject(node.object)), node.object);
       for (const Node& later : nodes_) {
@@ -163,7 +163,7 @@ TEST(AllowMultHistories, LoseOnlyWhatWasSettled) {
 
 std::vector<std::string> Read(const Object& object, const ConflictRule& rule) {
   std::vector<std::string> values;
-  for (const Sibling& sibling : AsRead(object, rule.allow_mult).siblings) values.push_back(sibling.content.value);
+  for (const Sibling& sibling : AsRead(object, rule).siblings) values.push_back(sibling.content.value);
   std::ranges::sort(values);
   return values;
 }
@@ -194,7 +194,7 @@ TEST(AllowMult, SwitchedOffShowsTheLatestAndTheNextWriteReplacesAll) {
   object = ApplyWrite(object, {}, Put({2}, "eggs", 102), kLwwMult);
   object = Join(object, ApplyWrite({}, {}, Put({3}, "bread", 101), kLww));
   EXPECT_EQ(Read(object, kLww), Values{"eggs"});
-  EXPECT_EQ(ContextOf(AsRead(object, false)), ContextOf(object));
+  EXPECT_EQ(ContextOf(AsRead(object, {.allow_mult = false})), ContextOf(object));
   EXPECT_GE(LatestTimestamp(object, {}), 102u);
   object = ApplyWrite(object, {}, Put({1}, "jam", 103), kLww);
   EXPECT_EQ(Read(object, kLwwMult), Values{"jam"});
@@ -212,8 +212,8 @@ TEST(AllowMult, OfASiblingsTypeSwitchedOffReplacesWhatTheCoordinatorHas) {
 TEST(AllowMult, ALatestDeletionHidesOlderValues) {
   Object object = ApplyWrite({}, {}, Put({1}, "milk", 100), kLwwMult);
   object = ApplyWrite(object, {}, Delete({2}, 101), kLwwMult);
-  EXPECT_FALSE(AsRead(object, true).deleted());
-  EXPECT_TRUE(AsRead(object, false).deleted());
+  EXPECT_FALSE(AsRead(object, {.allow_mult = true}).deleted());
+  EXPECT_TRUE(AsRead(object, {.allow_mult = false}).deleted());
 }
 
 }  // namespace

@@ -214,9 +214,10 @@ TEST(Dynamoctl, TypeListShowsTheTypesOfTheTopology) {
   EXPECT_EQ(text.code, 0);
   EXPECT_NE(text.out.find("carts  siblings  3  sync"), std::string::npos) << text.out;
   const Outcome json = Ctl({"type", "list", "-o", "json", "--admin", node.endpoint()});
-  EXPECT_EQ(json.out,
-            R"({"epoch":7,"types":[{"name":"carts","policy":"siblings","durability":"sync","nVal":3,"nNext":0}]})"
-            "\n");
+  EXPECT_EQ(
+      json.out,
+      R"({"epoch":7,"types":[{"name":"carts","policy":"siblings","durability":"sync","nVal":3,"nNext":0,"nWanted":0}]})"
+      "\n");
 }
 
 TEST(Dynamoctl, ATypeCanHoldCountersOrSets) {
@@ -242,7 +243,7 @@ TEST(Dynamoctl, ATypeCanHoldCountersOrSets) {
             "carts  siblings  3  sync        -\n"
             "likes  siblings  3  sync        counter\n");
   const Outcome json = Ctl({"type", "list", "-o", "json", "--admin", node.endpoint()});
-  EXPECT_NE(json.out.find(R"("nNext":0,"datatype":"counter"})"), std::string::npos) << json.out;
+  EXPECT_NE(json.out.find(R"("nWanted":0,"datatype":"counter"})"), std::string::npos) << json.out;
 }
 
 TEST(Dynamoctl, TypeChangeSendsTheNewNAndWaitsForTheEnd) {

@@ -103,6 +103,7 @@ class FakeStore {
     if (request.method == "GET" && majority_has_tombstones && request.get_param_value("r") != "all") {
       response.status = 404;
       response.set_header("X-Riak-Vclock", "old");
+      response.set_header("X-Riak-Deleted", "true");
       return response.set_content("not found\n", "text/plain");
     }
     if (request.method == "GET") return Get(key, response);

@@ -88,11 +88,7 @@ std::string NamesText(const admin::BackupOperation& operation) {
 
 std::string OutcomeOfLogText(const admin::Backup& job, const admin::BackupOperation& operation) {
   const std::string time = admin::MomentText(job.cut_ms);
-  if (admin::RestoredNothing(job))
-    return fmt::format(
-        "the log has no tables{} at {}; if a new cluster has taken the log over, name a time before the hole that "
-        "backup list shows",
-        NamesText(operation), time);
+  if (admin::RestoredNothing(job)) return fmt::format("the log has no tables{} at {}", NamesText(operation), time);
   return fmt::format("tables as of {}: {}, {} {}", time, CountText(job.objects, "object"), BytesText(job.bytes),
                      operation.dry_run ? "would be restored" : "restored");
 }
@@ -137,6 +133,21 @@ admin::BackupOperation WithNamesForJson(admin::BackupOperation operation) {
   return operation;
 }
 
+// After a lost catalog or a take-over, the tables are in the log only before its last hole.
+std::string HintAtHole(admin::Client& client, const admin::Backup& job) {
+  const Result<admin::Backups> folder = client.GetBackups(job.url);
+  if (!folder) return "";
+  std::optional<uint64_t> before_hole_ms;
+  for (const admin::LogInterval& interval : folder->log) {
+    if (interval.latest_ms < job.cut_ms) before_hole_ms = interval.latest_ms;
+  }
+  if (!before_hole_ms) return "";
+  return fmt::format(
+      "; the log has a hole before that time, and this restores what it had before the hole: dynamoctl "
+      "backup restore {} --at {}",
+      job.url, admin::MomentText(*before_hole_ms));
+}
+
 Status RunJob(const Settings& settings, const BackupArguments& arguments) {
   admin::Client client(settings.admin);
   const std::string id = arguments.operation_id.empty() ? DrawId(arguments.type) : arguments.operation_id;
@@ -147,10 +158,12 @@ Status RunJob(const Settings& settings, const BackupArguments& arguments) {
   if (job->state != "done") return Fail(Errc::kUnavailable, job->error);
   if (job->type == "restore" && admin::RestoredNothing(*job) &&
       (!arguments.operation.bucket_type.empty() || arguments.operation.reads_log())) {
-    return Fail(Errc::kNotFound, OutcomeText(*job, arguments.operation));
+    const std::string hint = arguments.operation.reads_log() ? HintAtHole(client, *job) : "";
+    return Fail(Errc::kNotFound, OutcomeText(*job, arguments.operation) + hint);
   }
   if (!settings.json()) {
     *settings.out << OutcomeText(*job, arguments.operation) << '\n';
+    for (const std::string& note : job->notes) *settings.out << LineText(note) << '\n';
     for (const std::string& gap : job->gaps) *settings.out << "incomplete: " << gap << '\n';
   }
   if (!job->gaps.empty()) *settings.exit_code = kGapsExitCode;
@@ -290,14 +303,8 @@ Status RestoreBackup(const Settings& settings, BackupArguments arguments) {
 }
 
 Status Restore(const Settings& settings, const BackupArguments& arguments) {
-  const admin::BackupOperation& operation = arguments.operation;
-  const bool reads_log = !arguments.at.empty() || !operation.pin.empty();
-  Status done = reads_log ? RestoreFromLog(settings, arguments) : RestoreBackup(settings, arguments);
-  const auto topology = admin::Client(settings.admin).GetTopology();
-  if (!done || !topology || topology->members.size() >= 3) return done;
-  *settings.err << (operation.dry_run ? "Below three members, a restore creates consistent types with one copy.\n"
-                                      : WarningsOfOneCopy(*topology));
-  return done;
+  const bool reads_log = !arguments.at.empty() || !arguments.operation.pin.empty();
+  return reads_log ? RestoreFromLog(settings, arguments) : RestoreBackup(settings, arguments);
 }
 
 using ArgumentsPtr = std::shared_ptr<BackupArguments>;

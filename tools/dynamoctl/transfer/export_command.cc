@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -183,7 +184,20 @@ Status ExportTo(const Settings& settings, const ExportArguments& arguments, cons
               fmt::format("the export is incomplete: {} could not be read", CountText(end->failed, "object")));
 }
 
+// While it exists, new files and folders are for their owner alone.
+class PrivateFiles {
+ public:
+  PrivateFiles() = default;
+  ~PrivateFiles() { ::umask(before_); }
+  PrivateFiles(const PrivateFiles&) = delete;
+  PrivateFiles& operator=(const PrivateFiles&) = delete;
+
+ private:
+  const mode_t before_ = ::umask(S_IRWXG | S_IRWXO);
+};
+
 Status Export(const Settings& settings, const ExportArguments& arguments) {
+  const PrivateFiles private_files;
   if (!arguments.dynamodb.table.empty())
     return ExportTable(settings, arguments.dynamodb, arguments.file, std::chrono::seconds(arguments.retry_seconds));
   const auto selection = SelectionOf(settings, arguments);

@@ -23,7 +23,8 @@ constexpr int64_t kConsistentCopiesMax = 7;
 std::string CommandFor(const StoredType& type) {
   std::string command = "dynamoctl type create " + LineText(type.name);
   if (type.consistent || type.name == redis::kConsistentBucketType) {
-    const bool keeps_n = type.n_val != kUsualCopies && type.n_val % 2 == 1 && type.n_val <= kConsistentCopiesMax;
+    // A source with fewer copies may only have had few members.
+    const bool keeps_n = type.n_val > kUsualCopies && type.n_val % 2 == 1 && type.n_val <= kConsistentCopiesMax;
     return command + " --policy consistent" + (keeps_n ? fmt::format(" --n {}", type.n_val) : "");
   }
   if (!type.datatype.empty()) command += " --datatype " + type.datatype;
@@ -236,7 +237,7 @@ Status Importer::WriteProperties(StoredBucket bucket) {
   MoveTo(&bucket.type, &bucket.bucket);
   // The properties of a database follow from its commands, and those of an ordinary bucket from its applications.
   if (was_database != redis::DatabaseIn(bucket.type, bucket.bucket).has_value()) return state_;
-  boost::json::object changed;
+  BucketChanges changed;
   const auto written = retries_.Run([&] { return buckets_.Write(bucket, &changed); });
   const std::string name = NameOfBucket(bucket.type, bucket.bucket);
   if (!written) {
@@ -244,9 +245,11 @@ Status Importer::WriteProperties(StoredBucket bucket) {
   } else if (*written == Written::kKept) {
     Report(fmt::format("The bucket {} keeps its properties, which differ from those in the source.", name));
   } else if (*written == Written::kWritten) {
-    Report(
-        fmt::format("The bucket {} gets these properties from the import: {}", name, boost::json::serialize(changed)));
+    Report(fmt::format("The bucket {} gets these properties from the import: {}", name,
+                       boost::json::serialize(changed.properties)));
   }
+  if (changed.shows_more_siblings)
+    Report(fmt::format("Unlike its source, the bucket {} keeps concurrent writes as siblings.", name));
   return state_;
 }
 

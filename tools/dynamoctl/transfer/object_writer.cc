@@ -51,6 +51,40 @@ bool Has(const json::object& properties, const json::object& wanted) {
   });
 }
 
+// The defaults of a source are no settings of the target. Without siblings and without syncs, it would lose writes.
+json::object ChosenOf(json::object properties) {
+  const json::object defaults[] = {{{"allow_mult", false},
+                                    {"r", "quorum"},
+                                    {"w", "quorum"},
+                                    {"dw", "quorum"},
+                                    {"rw", "quorum"},
+                                    {"pr", 0},
+                                    {"pw", 0},
+                                    {"node_confirms", 0},
+                                    {"basic_quorum", false},
+                                    {"notfound_ok", true}},
+                                   {{"dw", 0}}};
+  for (const json::object& of_type : defaults) {
+    for (const auto& [name, value] : of_type) {
+      if (Has(properties, {{name, value}})) properties.erase(name);
+    }
+  }
+  return properties;
+}
+
+bool AllowsMult(const json::object& properties) { return Has(properties, {{"allow_mult", true}}); }
+
+Error NoSiblingsIn(const json::object& properties) {
+  if (IsConsistent(properties)) {
+    return {Errc::kUnsupported,
+            "not imported: the object would have siblings, but a key of a consistent bucket type has only one value; "
+            "resolve them first"};
+  }
+  return {Errc::kConflict,
+          "the object would have siblings, but a write to its bucket replaces other values; set allow_mult, or import "
+          "into another bucket type"};
+}
+
 }  // namespace
 
 Result<Written> ObjectWriter::Write(const StoredObject& object) {
@@ -72,7 +106,11 @@ Result<Written> ObjectWriter::WriteSiblings(const StoredObject& object) {
   const std::vector<Value> values = replace ? object.siblings : Without(object.siblings, found->values);
   if (values.empty()) return Written::kUnchanged;
   if (values.size() > 1 || (!replace && !found->values.empty())) {
-    if (Status kept = CheckSiblings(object.name); !kept) return Fail(kept.error());
+    const auto properties = client_.GetProperties(object.name.type, object.name.bucket);
+    if (!properties) return Fail(properties.error());
+    if (KeepsConflicts(*properties) && (replace || !differs))
+      return WriteAll(object.name, object.siblings, found->context);
+    if (!AllowsMult(*properties)) return Fail(NoSiblingsIn(*properties));
   }
   // The first one replaces what was read; the others become its siblings.
   std::string context = replace ? found->context : "";
@@ -179,20 +217,12 @@ Result<Written> ObjectWriter::AddAfterRefusal(const Error& refusal, const Object
   return Written::kWritten;
 }
 
-Status ObjectWriter::CheckSiblings(const ObjectName& name) {
-  const auto properties = client_.GetProperties(name.type, name.bucket);
-  if (!properties) return Fail(properties.error());
-  if (IsConsistent(*properties)) {
-    return Fail(Errc::kUnsupported,
-                "not imported: the object would have siblings, but a key of a consistent bucket type has only one "
-                "value; resolve them first");
+Result<Written> ObjectWriter::WriteAll(const ObjectName& name, const std::vector<Value>& values,
+                                       const std::string& context) {
+  for (const Value& value : values) {
+    if (Status put = client_.Put(name, value, context); !put) return Fail(put.error());
   }
-  const json::value* allowed = properties->if_contains("allow_mult");
-  if (allowed != nullptr && *allowed == true) return {};
-  return Fail(
-      Errc::kConflict,
-      "the object would have siblings, but its bucket keeps only the last value; set allow_mult, or import into "
-      "another bucket type");
+  return Written::kWritten;
 }
 
 Result<Written> ObjectWriter::WriteCounter(const StoredObject& object) {
@@ -236,10 +266,14 @@ Status ObjectWriter::ChangeElements(const ObjectName& name, const char* change, 
   return {};
 }
 
-Result<Written> ObjectWriter::Write(const StoredBucket& bucket, json::object* changed) {
+Result<Written> ObjectWriter::Write(const StoredBucket& bucket, BucketChanges* changed) {
   const auto now = client_.GetProperties(bucket.type, bucket.bucket);
   if (!now) return Fail(now.error());
-  if (IsConsistent(*now) || Has(*now, bucket.properties)) return Written::kUnchanged;
+  if (IsConsistent(*now)) return Written::kUnchanged;
+  changed->shows_more_siblings =
+      Has(bucket.properties, {{"allow_mult", false}}) && (AllowsMult(*now) || KeepsConflicts(*now));
+  const json::object chosen = ChosenOf(bucket.properties);
+  if (Has(*now, chosen)) return Written::kUnchanged;
   if (existing_ != Existing::kReplace) {
     const auto of_type = client_.GetProperties(bucket.type, "");
     if (!of_type) return Fail(of_type.error());
@@ -251,13 +285,13 @@ Result<Written> ObjectWriter::Write(const StoredBucket& bucket, json::object* ch
   }
   // Only what differs: some properties cannot be set back without an effect on upgrades.
   json::object change;
-  for (const auto& [name, value] : bucket.properties) {
+  for (const auto& [name, value] : chosen) {
     const json::value* today = now->if_contains(name);
     if (today == nullptr || *today != value) change[name] = value;
   }
   const Status set = client_.SetProperties(bucket.type, bucket.bucket, change);
   if (!set) return Fail(set.error());
-  *changed = std::move(change);
+  changed->properties = std::move(change);
   return Written::kWritten;
 }
 

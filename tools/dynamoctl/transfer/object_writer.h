@@ -23,6 +23,11 @@ enum class Written {
   kGone,       // The source has listed it, and no longer has it.
 };
 
+struct BucketChanges {
+  boost::json::object properties;    // Those that had another value.
+  bool shows_more_siblings = false;  // The source has dropped concurrent writes, and the bucket does not.
+};
+
 // Every call can be repeated after an error, also if its outcome is unknown: it reads first, and writes what is
 // missing. An object of which only some siblings are there gets the others, with any `existing`.
 class ObjectWriter {
@@ -35,9 +40,9 @@ class ObjectWriter {
   // or clients write a key of Redis during each attempt to add to it; kUnsupported: the object would have siblings in a
   // consistent bucket type.
   Result<Written> Write(const StoredObject& object);
-  // Sets the properties of a bucket that has only those of its type, or of any one with kReplace. With kWritten,
-  // `changed` gets those that had another value. A bucket of a consistent type takes none.
-  Result<Written> Write(const StoredBucket& bucket, boost::json::object* changed);
+  // Sets the properties that were chosen at the source, in a bucket that has only those of its type, or in any one with
+  // kReplace. A bucket of a consistent type takes none.
+  Result<Written> Write(const StoredBucket& bucket, BucketChanges* changed);
 
  private:
   Result<Written> WriteSiblings(const StoredObject& object);
@@ -53,7 +58,8 @@ class ObjectWriter {
   Result<Written> AddAfterRefusal(const Error& refusal, const ObjectName& name, const Value& sum, const Found& found);
   Result<Written> WriteCounter(const StoredObject& object);
   Result<Written> WriteSet(const StoredObject& object);
-  Status CheckSiblings(const ObjectName& name);
+  // Writes these values with one context, so that none replaces another.
+  Result<Written> WriteAll(const ObjectName& name, const std::vector<Value>& values, const std::string& context);
   Status ChangeElements(const ObjectName& name, const char* change, const boost::json::array& elements,
                         const std::string& context);
 

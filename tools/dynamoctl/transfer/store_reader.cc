@@ -26,11 +26,12 @@ Result<StoredBucket> ReadBucket(ObjectClient& client, const std::string& type, c
   const auto properties = client.GetProperties(type, bucket);
   if (!properties) return Fail(properties.error());
   StoredBucket stored{type, bucket, {}};
-  // A consistent type ignores them, and its allow_mult would make an ordinary bucket drop concurrent writes.
+  // A consistent type ignores them.
   if (IsConsistent(*properties)) return stored;
   for (const char* name : kProperties) {
     if (const json::value* value = properties->if_contains(name)) stored.properties[name] = *value;
   }
+  if (KeepsConflicts(*properties)) stored.properties.erase("allow_mult");
   return stored;
 }
 
@@ -154,7 +155,7 @@ Result<std::optional<StoredObject>> ReadObject(ObjectClient& client, const Objec
     auto found = client.GetLatest(name);
     if (!found) return Fail(found.error());
     // The key was listed, so one owner may have a later value than the tombstones of the others.
-    if (found->values.empty() && !found->context.empty()) {
+    if (found->deleted) {
       if (auto of_all = client.Get(name, {{"r", "all"}})) found = std::move(of_all);
     }
     // A deleted sibling has no value to keep.

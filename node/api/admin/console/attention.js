@@ -14,7 +14,9 @@ export const isStarting = (member, figures) =>
   member.state !== 'joining' && figures?.state === 'starting' && !figures.error;
 
 const rejectsWrites = (figures) =>
-  figures && !figures.error && (figures.disk?.readOnly || ['storage failed', 'rolled back'].includes(figures.state));
+  figures &&
+  !figures.error &&
+  (figures.disk?.readOnly || ['storage failed', 'rolled back', 'damaged'].includes(figures.state));
 
 /** Hints by the node that they are for. */
 export function hintsFor(figures) {

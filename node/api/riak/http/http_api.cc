@@ -255,18 +255,20 @@ Async<Result<PutReply>> HttpApi::PutIf(PutRequest put, HttpConditions conditions
 
 Async<Status> HttpApi::DeleteIf(DeleteRequest erase, HttpConditions conditions) {
   const bool has_context = !erase.context.empty();
+  const bool consistent = env_.redis->IsConsistent(erase.key.type);
   // A stale read would judge the conditions by an old value.
-  if (env_.redis->IsConsistent(erase.key.type)) erase.read_options.r = {};
+  if (consistent) erase.read_options.r = {};
   for (int checks = 0; checks < kChecksOfConditionsMax; ++checks) {
     const auto found = co_await env_.handler->Get({erase.key, erase.read_options});
     if (!found) co_return Fail(found.error());
     const auto now = ValidatorsOf(found->object);
     if (Check(conditions, now) != Precondition::kHolds) co_return Fail(ConditionFails());
     if (!now) co_return Status{};
-    // Deletes only the version that was checked. Only a consistent type refuses an outdated context.
+    // Deletes only the version that was checked. In a consistent type the context is that condition.
     if (!has_context) erase.context = found->context;
+    erase.unmodified = found->context;
     Status done = co_await DeleteAny(&env_, erase);
-    if (done || has_context || done.error().As<FailedCondition>() == nullptr) co_return done;
+    if (done || (has_context && consistent) || done.error().As<FailedCondition>() == nullptr) co_return done;
   }
   co_return Fail(KeyKeepsChanging());
 }

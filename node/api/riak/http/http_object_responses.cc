@@ -100,10 +100,8 @@ HttpResponse NotModifiedResponse(const Validators& validators, std::string_view 
 
 HttpResponse NotFoundResponse(const GetReply& reply) {
   HttpResponse response = TextResponse(HttpStatus::not_found, "not found");
-  if (reply.object.deleted()) {
-    AddHeader(response, "X-Riak-Vclock", Base64Encode(reply.context));
-    AddHeader(response, "X-Riak-Deleted", "true");
-  }
+  if (!reply.context.empty()) AddHeader(response, "X-Riak-Vclock", Base64Encode(reply.context));
+  if (reply.object.deleted()) AddHeader(response, "X-Riak-Deleted", "true");
   return response;
 }
 

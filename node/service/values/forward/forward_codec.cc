@@ -128,6 +128,7 @@ SharedBytes EncodeForward(const DeleteRequest& request, Forwarding forwarding) {
   peer::ForwardDelete forward;
   ToProto(request.key, forward.mutable_key());
   forward.set_context(request.context);
+  forward.set_unmodified(request.unmodified);
   EncodeOptions(request.read_options, forward.mutable_read_options());
   EncodeOptions(request.options, forward.mutable_options());
   return BodyOfForward(std::move(forward), forwarding);
@@ -151,7 +152,7 @@ Result<PutRequest> DecodeForward(const peer::ForwardPut& message) {
 
 Result<DeleteRequest> DecodeForward(const peer::ForwardDelete& message) {
   return DeleteRequest{FromProto(message.key()), message.context(), DecodeOptions(message.read_options()),
-                       DecodeOptions(message.options())};
+                       DecodeOptions(message.options()), message.unmodified()};
 }
 
 SharedBytes EncodeForwardReply(const Result<PutReply>& reply) {

@@ -8,6 +8,7 @@
 #include "common/base/largest_value.h"
 #include "node/core/redis/restored_key.h"
 #include "node/core/replication/local_state.h"
+#include "node/service/quorum/first_owner.h"
 #include "node/service/quorum/quorum_errors.h"
 
 namespace dynamo {
@@ -24,13 +25,15 @@ size_t BytesOfValues(const Object& object) {
 Status CheckLimits(const ServiceConfig& config, const ObjectKey& key, const Object& before, const Object& after,
                    size_t bytes) {
   const size_t siblings = after.siblings.size();
-  if (siblings <= 1 || siblings <= before.siblings.size()) return {};
-  if (siblings > config.siblings_max) {
+  if (siblings <= 1) return {};
+  const bool has_more_siblings = siblings > before.siblings.size();
+  const bool grows = has_more_siblings || BytesOfValues(after) > BytesOfValues(before);
+  if (has_more_siblings && siblings > config.siblings_max) {
     return Fail(Errc::kTooManySiblings,
                 fmt::format("{{too_many_siblings,{}}} read {} and write with its context to resolve them",
                             before.siblings.size(), ToString(key)));
   }
-  if (bytes > config.object_bytes_max) {
+  if (grows && bytes > config.object_bytes_max) {
     return Fail(Errc::kTooLarge,
                 fmt::format("{} would be {} bytes with its siblings; the limit is {}{}", ToString(key), bytes,
                             config.object_bytes_max, BudgetAdvice(bytes, config.object_bytes_of_setting)));
@@ -115,18 +118,27 @@ NewVersion VersionOf(const LocalShard& shard, const PlacedKey& key, ActorId acto
 }
 
 // Redis commands and listings look for a Redis key at its owners.
-ObjectMutation::ObjectMutation(LocalShard* shard, const KeyPtr& key, ConflictRule conflicts, CausalContext seen)
+ObjectMutation::ObjectMutation(LocalShard* shard, const KeyPtr& key, ConflictRule conflicts, CausalContext seen,
+                               bool conditional)
     : Mutation(shard, key,
                {.by_clock = conflicts.by_clock() || redis::IsRedisKey(key->key),
-                .needs_owner = redis::IsRedisKey(key->key)}),
+                .needs_owner = conditional || redis::IsRedisKey(key->key),
+                .at_first_owner = conditional}),
       context(std::move(seen)),
       conflicts_(conflicts) {}
 
+bool ObjectMutation::ReplacesAll(const ObjectHeader& known) const {
+  // A put of a Redis key reads what it replaces: its stamp must be later, and it notes the sums that it has seen.
+  if (redis::IsRedisKey(key_->key)) return false;
+  if (conflicts_.sets_register()) return SupersedesAll(known, ConflictPolicy::kLastWriterWins, context);
+  // If only the latest sibling is shown, the write needs the times of all values.
+  const bool may_show_latest = conflicts_.by_clock() && !conflicts_.siblings_on_conflict;
+  return !may_show_latest && SupersedesAll(known, ConflictPolicy::kSiblings, context);
+}
+
 Async<Status> ObjectMutation::Read(TimePoint /*deadline*/) {
   const std::optional<ObjectSummary> known = shard_->replica.CachedHeader(*key_);
-  // A put of a Redis key reads what it replaces: its stamp must be later, and it notes the sums that it has seen.
-  if (known && conflicts_.follows_policy() && !redis::IsRedisKey(key_->key) &&
-      SupersedesAll(known->header, conflicts_.policy, context)) {
+  if (known && ReplacesAll(known->header)) {
     before_ = BeforeOfHeader(*known);
     co_return Status{};
   }
@@ -136,11 +148,20 @@ Async<Status> ObjectMutation::Read(TimePoint /*deadline*/) {
   co_return Status{};
 }
 
+Status ObjectMutation::CheckStillCurrent() const {
+  if (!checked) return {};
+  if (Status running = CheckNotPausedSince(*shard_, checked->read_at); !running) return running;
+  if (checked->holds_for_any_value && before_.has_value) return {};
+  const Object& here = before_.object;
+  if (checked->found.timestamp >= here.timestamp && checked->found.vclock.Dominates(here.vclock)) return {};
+  return Fail(Errc::kUnavailable, "the key was written after its condition was checked");
+}
+
 Result<NewVersion> ObjectMutation::Apply() {
   const ObjectBefore state = std::exchange(before_, {});
   const Object& before = state.object;
   const PlacedKey& key = *key_;
-  const size_t kept_bytes = conflicts_.by_clock() ? 0 : BytesOfValues(before);
+  const size_t kept_bytes = conflicts_.allow_mult ? BytesOfValues(before) : 0;
   if (Status grown = GrowRoom(content.value.size() + kept_bytes); !grown) return Fail(std::move(grown.error()));
   const ActorId actor = shard_->actors.ActorOf(key.partition);
   // Clients get the context of a deleted key only if they ask for it. Without it each new value would keep the

@@ -1,6 +1,8 @@
 // New versions of objects. An object is sent to the replicas whole.
 #pragma once
 
+#include <optional>
+
 #include "node/core/version/allow_mult.h"
 #include "node/service/quorum/mutation.h"
 
@@ -28,21 +30,33 @@ void SetHeadAndRecords(const LocalShard& shard, const PlacedKey& key, HeadAndRec
 NewVersion VersionOf(const LocalShard& shard, const PlacedKey& key, ActorId actor, const ObjectBefore& before,
                      const Object& after);
 
+// The read by which the condition of a write was found to hold.
+struct CheckedCondition {
+  CausalContext found;
+  TimePoint read_at;
+  bool holds_for_any_value = false;
+};
+
 // A client's value, or the removal of what the client has read.
 class ObjectMutation final : public Mutation {
  public:
-  ObjectMutation(LocalShard* shard, const KeyPtr& key, ConflictRule conflicts, CausalContext seen);
+  ObjectMutation(LocalShard* shard, const KeyPtr& key, ConflictRule conflicts, CausalContext seen, bool conditional);
 
   Async<Status> Read(TimePoint deadline) override;
+  // The key has changed since its condition was checked.
+  Status CheckStillCurrent() const override;
   // Takes `content`. kTooManySiblings, kTooLarge. kUnavailable: the write needs this node's clock, which is wrong.
   Result<NewVersion> Apply() override;
 
   CausalContext context;
   bool tombstone = false;
   Content content;
+  std::optional<CheckedCondition> checked;
   Object after;  // Set by Apply.
 
  private:
+  // Whether the write replaces all values of an object with this header, whatever they are.
+  bool ReplacesAll(const ObjectHeader& known) const;
   Status StampPutOfRedisKey(ActorId actor, const Object& before);
 
   ConflictRule conflicts_;

@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "node/core/redis/key_state.h"
 #include "node/core/redis/restored_key.h"
+#include "node/service/quorum/first_owner.h"
 #include "node/service/quorum/put_operation.h"
 #include "node/service/quorum/reads.h"
 #include "node/service/values/forward/forward_codec.h"
@@ -21,6 +23,19 @@ Status CheckHoldsObjects(const ObjectKey& key, const BucketProperties& propertie
               fmt::format("the bucket type '{}' holds the data type {}, not objects: use datatypes/KEY over HTTP, "
                           "DtFetchReq and DtUpdateReq over Protocol Buffers, or dynamoctl counter and set",
                           key.type, CrdtTypeName(*properties.datatype)));
+}
+
+bool HoldsForAnyValue(const PutCondition& condition) {
+  return condition.kind == PutCondition::Kind::kMatchesTag && condition.value == "*";
+}
+
+PutCondition ConditionOf(const DeleteRequest& request) {
+  if (request.unmodified.empty()) return {};
+  return {PutCondition::Kind::kUnmodified, request.unmodified};
+}
+
+ConflictRule RuleOfWrite(const ConflictRule& rule, bool follows_read) {
+  return follows_read ? rule.WithContext() : rule;
 }
 
 }  // namespace
@@ -47,8 +62,9 @@ Async<Result<GetReply>> ObjectRequests::ReadObject(KeyPtr key, BucketProperties 
   if (!state) co_return Fail(std::move(state.error()));
   GetReply reply;
   reply.participants = std::move(state->participants);
-  if (state->joined.empty()) co_return reply;
-  Result<Object> object = DecodeObject(state->joined);
+  if (state->joined.empty() && !properties.siblings_on_conflict) co_return reply;
+  // With the context of an absent key, a client's first value overwrites none that the read has missed.
+  Result<Object> object = state->joined.empty() ? Object() : DecodeObject(state->joined);
   if (!object) co_return Fail(std::move(object.error()));
   Result<Bytes> context = shard_->SignerOf(key->key).Sign(ContextOf(*object), key->storage_key);
   if (!context) co_return Fail(std::move(context.error()));
@@ -59,7 +75,7 @@ Async<Result<GetReply>> ObjectRequests::ReadObject(KeyPtr key, BucketProperties 
 
 Object ObjectRequests::ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const {
   return redis::IsRedisKey(key.key) ? redis::WithMergedSiblings(std::move(object), shard_->CorrectedWallTime())
-                                    : AsRead(std::move(object), properties.allow_mult);
+                                    : AsRead(std::move(object), properties.conflicts());
 }
 
 template <class Reply, class Request>
@@ -83,13 +99,16 @@ Async<Result<PutReply>> ObjectRequests::Put(KeyPtr key, PutRequest request, Orig
 
 Result<WriteTask> ObjectRequests::PrepareObject(const KeyPtr& key, const BucketProperties& properties,
                                                 const WriteOptions& options, const Bytes& context,
-                                                TimePoint deadline) const {
+                                                const PutCondition& condition, TimePoint deadline) const {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) return Fail(std::move(fits.error()));
   Result<WriteTask> task = MakeWriteTask(*shard_, key, properties, options, deadline);
   if (!task) return task;
   Result<CausalContext> seen = shard_->SignerOf(key->key).Verify(context, key->storage_key);
   if (!seen) return Fail(std::move(seen.error()));
-  task->mutation = std::make_shared<ObjectMutation>(shard_, key, properties.conflicts(), std::move(*seen));
+  const bool conditional = condition.kind != PutCondition::Kind::kNone;
+  const bool follows_read = !context.empty() || (conditional && !HoldsForAnyValue(condition));
+  const ConflictRule rule = RuleOfWrite(properties.conflicts(), follows_read);
+  task->mutation = std::make_shared<ObjectMutation>(shard_, key, rule, std::move(*seen), conditional);
   return task;
 }
 
@@ -97,16 +116,20 @@ Result<WriteTask> ObjectRequests::Prepare(const KeyPtr& key, const BucketPropert
                                           TimePoint deadline) const {
   if (Status fits = CheckValueSize(*shard_->config, request->content.value.size()); !fits)
     return Fail(std::move(fits.error()));
-  return PrepareObject(key, properties, request->options, request->context, deadline);
+  return PrepareObject(key, properties, request->options, request->context, request->condition, deadline);
 }
 
 Async<std::optional<Result<PutReply>>> ObjectRequests::RunHere(WriteTask task, BucketProperties properties,
                                                                PutRequest* request) {
   const KeyPtr key = task.key;
-  const Status holds = co_await CheckCondition(key, properties, request->condition, task.deadline);
-  if (!holds) co_return Fail(holds.error());
   const auto put = std::static_pointer_cast<ObjectMutation>(task.mutation);
-  put->content = std::move(request->content);
+  if (request->condition.kind == PutCondition::Kind::kNone) {
+    put->content = std::move(request->content);
+  } else {
+    const Status holds = co_await CheckCondition(&task, properties, request->condition);
+    if (!holds) co_return Fail(holds.error());
+    put->content = request->content;  // If the write fails here, the request goes to the next owner.
+  }
   PutOperation::Outcome done = co_await PutOperation::Execute(shard_, std::move(task));
   if (done.replan) {
     request->content = std::move(put->content);
@@ -123,14 +146,28 @@ Async<std::optional<Result<PutReply>>> ObjectRequests::RunHere(WriteTask task, B
   co_return reply;
 }
 
-// Reads first. This is not a transaction, as the interface says.
-Async<Status> ObjectRequests::CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition,
-                                             TimePoint deadline) {
-  if (condition.kind == PutCondition::Kind::kNone) co_return Status{};
-  Result<GetReply> now = co_await ReadObject(key, properties, {}, deadline);
-  if (!now) co_return Fail(std::move(now.error()));
-  const Object shown = ForClient(*key, properties, std::move(now->object));
-  co_return CheckPutCondition(condition, shown, shard_->SignerOf(key->key), key->storage_key);
+Async<Status> ObjectRequests::CheckCondition(const WriteTask* task, BucketProperties properties,
+                                             PutCondition condition) {
+  const KeyPtr& key = task->key;
+  shard_->pauses.Begin();
+  const TimePoint now = shard_->Now(), heard = HeardAfterPauseAt(*shard_);
+  if (now < heard) co_await shard_->env.SleepUntil(std::min(heard, task->deadline));
+  const TimePoint read_at = shard_->Now();
+  properties.r = QuorumValue::Number(ReadQuorumBeforeWrite(*shard_, *key, task->quorum.w, properties));
+  Result<GetReply> read = co_await ReadObject(key, properties, {}, task->deadline);
+  if (!read) co_return Fail(std::move(read.error()));
+  const CausalContext found = ContextOf(read->object);
+  const Object shown = ForClient(*key, properties, std::move(read->object));
+  if (Status holds = CheckPutCondition(condition, shown, shard_->SignerOf(key->key), key->storage_key); !holds)
+    co_return holds;
+
+  auto& write = static_cast<ObjectMutation&>(*task->mutation);
+  write.checked = {found, read_at, HoldsForAnyValue(condition)};
+  // Under allow_mult, only the client's context says what a write replaces.
+  if (properties.allow_mult) co_return Status{};
+  write.context.vclock.Join(found.vclock);
+  write.context.timestamp = std::max(write.context.timestamp, found.timestamp);
+  co_return Status{};
 }
 
 // ---- Deletes
@@ -143,12 +180,15 @@ Result<WriteTask> ObjectRequests::Prepare(const KeyPtr& key, const BucketPropert
                                           TimePoint deadline) const {
   if (request->read_options.r.is_default()) request->read_options.r = properties.rw;
   if (request->options.w.is_default()) request->options.w = properties.rw;
-  return PrepareObject(key, properties, request->options, request->context, deadline);
+  return PrepareObject(key, properties, request->options, request->context, ConditionOf(*request), deadline);
 }
 
 Async<std::optional<Status>> ObjectRequests::RunHere(WriteTask task, BucketProperties properties,
                                                      DeleteRequest* request) {
   auto& removal = static_cast<ObjectMutation&>(*task.mutation);
+  if (!request->unmodified.empty()) {
+    if (Status holds = co_await CheckCondition(&task, properties, ConditionOf(*request)); !holds) co_return holds;
+  }
   if (request->context.empty()) {
     // The deletion covers what a read finds, and no later writes.
     const Result<GetReply> found = co_await ReadObject(task.key, properties, request->read_options, task.deadline);

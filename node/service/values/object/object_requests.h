@@ -35,8 +35,9 @@ class ObjectRequests {
   // The siblings that a client is shown.
   Object ForClient(const PlacedKey& key, const BucketProperties& properties, Object object) const;
   Result<WriteTask> PrepareObject(const KeyPtr& key, const BucketProperties& properties, const WriteOptions& options,
-                                  const Bytes& context, TimePoint deadline) const;
-  Async<Status> CheckCondition(KeyPtr key, BucketProperties properties, PutCondition condition, TimePoint deadline);
+                                  const Bytes& context, const PutCondition& condition, TimePoint deadline) const;
+  // Checks the condition by a read, and binds the task's mutation to what was read. The task outlives the call.
+  Async<Status> CheckCondition(const WriteTask* task, BucketProperties properties, PutCondition condition);
 
   LocalShard* shard_;
   Router* router_;

@@ -45,17 +45,6 @@ CommandsReply ReplyOfResults(redis::Results results, int protocol, size_t copies
           .value_bytes = results.value_bytes};
 }
 
-// A command that writes must find the last write, also if reads ask fewer nodes: of the owners that are up it asks so
-// many that one of W is among them.
-uint32_t ReadQuorumOfCommands(ShardContext& shard, const PlacedKey& key, uint32_t w,
-                              const BucketProperties& properties) {
-  const std::vector<NodeId>& owners = shard.PreferenceListOf(key).owners;
-  const auto n = static_cast<uint32_t>(owners.size());
-  const auto up = std::ranges::count_if(owners, [&](NodeId node) { return shard.IsUp(node); });
-  const uint32_t overlapping = n - std::min(w, n) + 1;
-  return std::max(Resolve({}, properties.r, n), std::min(overlapping, static_cast<uint32_t>(up)));
-}
-
 Error CutOffFromOwners() {
   return {Errc::kUnavailable, "this node does not reach the other owners of the large key: ask one of them"};
 }
@@ -169,7 +158,7 @@ Async<Result<CommandsReply>> CommandRequests::ReadForCommands(KeyPtr key, Comman
   const size_t owners = shard_->PreferenceListOf(*key).owners.size();
   if (std::ranges::any_of(request.commands, redis::PrecedesWrite)) {
     const uint32_t w = Resolve({}, properties->w, static_cast<uint32_t>(owners));
-    properties->r = QuorumValue::Number(ReadQuorumOfCommands(*shard_, *key, w, *properties));
+    properties->r = QuorumValue::Number(ReadQuorumBeforeWrite(*shard_, *key, w, *properties));
   }
   if (Status fits = CheckWordsOf(*shard_, request); !fits) co_return Fail(std::move(fits.error()));
   if (origin.forwarded && IsCutOffFromOwners(*shard_, *key) && (co_await OwnState(shard_, key)).is_large_key())
@@ -454,11 +443,10 @@ Async<std::optional<Result<CommandsReply>>> CommandRequests::RunHere(WriteTask t
   run->room = std::move(*room);
   // What another owner has accepted while this node was away, the commands must see.
   if (!redis::ReplacesAll(run->request.commands)) {
-    // Until another owner has heard that this node goes on, it runs the key's commands, too.
-    const TimePoint now = shard_->Now(), heard = shard_->pauses.LastEnd(now) + PauseWatch::kUntilHeard;
+    const TimePoint now = shard_->Now(), heard = HeardAfterPauseAt(*shard_);
     if (now < heard) co_await shard_->env.SleepUntil(std::min(heard, task.deadline));
     run->compared_at = now;
-    const uint32_t r = ReadQuorumOfCommands(*shard_, *task.key, task.quorum.w, properties);
+    const uint32_t r = ReadQuorumBeforeWrite(*shard_, *task.key, task.quorum.w, properties);
     properties.r = QuorumValue::Number(r);
     const std::optional<ObjectSummary> own = shard_->replica.CachedHeader(*task.key);
     const auto read = [&] {

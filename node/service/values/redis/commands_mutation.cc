@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/core/redis/key_state.h"
+#include "node/service/quorum/first_owner.h"
 #include "node/service/records/expiry_notes.h"
 #include "node/service/records/field_records.h"
 #include "node/service/values/redis/step_memory.h"
@@ -81,9 +82,9 @@ Async<Result<CommandsMutation::Before>> CommandsMutation::ReadKey() {
 }
 
 Status CommandsMutation::CheckStillCurrent() const {
-  // Another owner may have run commands of the key since this node has compared its state.
-  if (compared_at && *compared_at < shard_->pauses.LastEnd(shard_->Now()))
-    return Fail(Errc::kUnavailable, "this node was paused after it has read the key");
+  if (compared_at) {
+    if (Status running = CheckNotPausedSince(*shard_, *compared_at); !running) return running;
+  }
   if (!keys_->holds.Admits(key_->position, request.commands))
     return Fail(Errc::kUnavailable, "the key is being renamed");
   return {};

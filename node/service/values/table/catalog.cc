@@ -58,6 +58,16 @@ Result<TablePtr> Catalog::Remember(const Record& record, Revision revision) {
   return table;
 }
 
+void Catalog::ForgetIfLost() {
+  for (const LossRecord& loss : shard_->topology().losses) {
+    if (loss.version <= last_loss_ || loss.kind != LossRecord::Kind::kAcceptedLoss) continue;
+    last_loss_ = loss.version;
+    if (!std::ranges::binary_search(loss.partitions, kCatalogPartition)) continue;
+    cache_.clear();
+    refreshed_ = 0;
+  }
+}
+
 Async<Result<Duration>> Catalog::Turn() {
   if (!shard_->CheckServing()) co_return kRefreshEvery;
   co_return (co_await Refresh(kNoDeadline)).map([] { return kRefreshEvery; });

@@ -27,6 +27,8 @@ class Catalog {
   Async<Result<TablePtr>> Load(std::string name, TimePoint deadline);
   // Fills the cache after each change of the catalog, so that the tables stay usable if the catalog loses its majority.
   void KeepRefreshing() { refreshing_.Wake(kRefreshEvery); }
+  // Empties the cache after each accepted loss of the catalog's partition, which may have taken definitions with it.
+  void ForgetIfLost();
   // Each refresh then also reads the state of the log, so that a cluster without a log sends no message for it.
   void WatchLog(std::function<void(const Record&)> on_log) { on_log_ = std::move(on_log); }
   // From the cache if possible.
@@ -67,6 +69,7 @@ class Catalog {
   KeyLocks loading_;
   std::map<std::string, TablePtr> cache_;
   consistent::Version refreshed_ = 0;  // Of the catalog's head.
+  TopologyVersion last_loss_;
   FailureLog failures_{LogLevel::kWarn, "table_catalog_waits"};
   Job refreshing_{shard_->env, {{kRefreshEvery, kRefreshEvery}, &failures_}, [this] { return Turn(); }};
 };

@@ -110,6 +110,7 @@ Catalog* Tables::catalog() const { return &parts_->catalog; }
 // ---- Jobs
 
 void Tables::OnView() {
+  parts_->catalog.ForgetIfLost();
   if (!HasTables(shard_->topology()) || std::exchange(started_, true)) return;
   for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
     if (shard_->ShardOf(partition) != shard_->env.link->self()) continue;
@@ -177,6 +178,8 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   surroundings.life = life_;
   surroundings.outbox_bytes_max = shard_->config->outbox_bytes_max;
   surroundings.site_is_drained = shard_->sites().drained;
+  surroundings.site_is_removed = !shard_->sites().types.empty() && shard_->sites().IsRemovedFrom(kTablesType);
+  surroundings.replicas_are_lost = shard_->sites().replicas_lost;
   consistent::Reply reply = RunProcedure(arguments, view, &surroundings);
 
   if (surroundings.replica_news && on_replica_news_)
@@ -249,7 +252,7 @@ Async<Status> Tables::CreateType() {
     co_return Fail(Errc::kUnsupported,
                    "this cluster cannot have tables, because its bucket type tables is not consistent; if that type "
                    "has no keys, run dynamoctl type delete tables");
-  const CreateBucketType create = CreationOfTablesType(shard_->topology());
+  const CreateBucketType create = CreationOfTablesType();
   TopologyChange change;
   change.operation_id = fmt::format("create-tables-{}", create.type.n_val);
   change.what = create;

@@ -188,4 +188,20 @@ Async<Result<bool>> TaskWalk::SweepSome(TablePtr table, PartitionId partition, P
   co_return true;
 }
 
+Async<Status> AwaitFeeds(Catalog* catalog, TimePoint deadline) {
+  const LocalShard* const shard = catalog->calls()->shard();
+  // The end of a stream waits for just that.
+  Task task;
+  task.kind = Task::Kind::kCloseStream;
+  TaskWalk walk(catalog, std::move(task));
+  while (!walk.done()) {
+    const Result<Duration> pause = co_await walk.Turn(nullptr, {});
+    if (walk.done()) break;
+    if (shard->Now() >= deadline)
+      co_return Fail(Errc::kTimeout, pause ? "not all changes have reached the indexes" : pause.error().message);
+    co_await shard->env.Sleep(pause.value_or(kFailedPartWaits));
+  }
+  co_return Status{};
+}
+
 }  // namespace dynamo::table

@@ -69,4 +69,8 @@ class TaskWalk {
   Duration time_of_calls_{0}, lowest_mean_ = std::chrono::hours(1);
 };
 
+// Returns when all partitions have delivered the changes that are in their feeds now, or with the last error at the
+// deadline.
+Async<Status> AwaitFeeds(Catalog* catalog, TimePoint deadline);
+
 }  // namespace dynamo::table

@@ -246,6 +246,7 @@ TEST(RedisOfBothKinds, HasConsistentDatabasesFrom100On) {
   };
   const redis::Command of_two_keys{"msetnx", "{t}a", "1", "{t}b", "2"};
   Must(CreateType(&cluster, {"redis", {ConflictPolicy::kSiblings, 3}}));
+  cluster.RunFor(1s);  // A new cluster collects the names of its keys.
   EXPECT_THAT(last_reply({{"select", "116"}}), StartsWith("-ERR DB index"));
   EXPECT_THAT(last_reply({{"select", "100"}, {"get", "a"}}), ::testing::HasSubstr("create redis-consistent --policy"));
   EXPECT_EQ(last_reply({{"flushall"}}), "+OK\r\n");

@@ -100,6 +100,7 @@ TEST(FairShares, AHotItemDelaysAnotherTableByFewSteps) {
             client % 3, [&](table::TableHandler* tables) { return PutItem(tables, table, write); }, 1min);
       };
     };
+    cluster.RunFor(5s);  // The partitions of the new tables elect their leaders.
     const Team neighbour(&cluster, 300, sending(hot, large)), victim(&cluster, 3, sending(other, small));
     cluster.RunFor(300ms);
     EXPECT_GT(neighbour.failed, 0);

@@ -63,11 +63,17 @@ std::vector<std::string> WriteOnBothSides(TestCluster& cluster) {
   return cluster.Read(1, LwwKey("split"), WithR(QuorumValue::All()));
 }
 
-// A node that has heard no peer since its start cannot detect that its clock is wrong.
+// A node cannot detect that its clock is wrong if the only peer that it has heard since its start is wrong, too.
 void StartNode0AloneInTheFuture(TestCluster& cluster) {
-  cluster.Crash({0});
+  cluster.Crash({0, 1, 2});
+  for (const size_t index : {0, 1}) {
+    cluster.node(index).SetSkew(kTenYears);
+    cluster.node(index).Start();
+  }
+  EXPECT_TRUE(cluster.AwaitState({0}, "normal"));
   cluster.CutOff({0});
-  cluster.node(0).SetSkew(kTenYears);
+  cluster.node(1).Crash();
+  cluster.node(1).SetSkew(Duration(0));
   cluster.StartAll();
   cluster.RunFor(seconds(30));
 }

@@ -55,10 +55,41 @@ TEST(DroppedTables, HideNoObjectThatAnOwnerStillHas) {
   EXPECT_GT(MissedAfterDroppedTables(3, QuorumValue::Number(2), "dropped-tables-forgotten"), 0);
 }
 
-TEST(DroppedTables, LeaveAbsentKeysReadable) {
+TEST(DroppedTables, CountForNoMajorityOfAListing) {
   RedisCluster cluster(WithoutAntiEntropy(3, 0, kNoBug));
-  DropTablesOfTwoNodes(&cluster);
-  EXPECT_THAT(cluster.Read(0, DroppedKey(kDroppedKeys)), ::testing::IsEmpty());
+  Must(cluster.Put(0, DroppedKey(0), "value", {}, WithW(QuorumValue::All())));
+  cluster.RunFor(5s);
+  cluster.Crash({0, 1});
+  cluster.node(1).disk().Rot(ColumnFamily::kObjects, {}, {});
+  cluster.node(1).Start();
+  cluster.RunFor(17s);
+  ASSERT_EQ(cluster.node(1).admin().Identity().state, "damaged");
+  EXPECT_TRUE(Must(cluster.Await(cluster.List(2, {"siblings", "b", {}, std::nullopt}, 30s))).no_majority);
+}
+
+TEST(DroppedTables, MakeReadsFailWhileTheIntactOwnerIsDown) {
+  for (const std::string_view bug : {kNoBug, std::string_view("damaged-owner-counts")}) {
+    RedisCluster cluster(WithoutAntiEntropy(3, 0, bug));
+    DropTablesOfTwoNodes(&cluster);
+    EXPECT_EQ(cluster.node(0).admin().Identity().state, "damaged");
+    EXPECT_EQ(cluster.Get(0, DroppedKey(0)).has_value(), bug != kNoBug);
+  }
+}
+
+TEST(DroppedTables, OfAllOwnersAreGivenUpOnlyByAnAdministrator) {
+  for (const std::string_view bug : {kNoBug, std::string_view("damaged-owners-confirm-each-other")}) {
+    RedisCluster cluster(WithoutAntiEntropy(3, 0, bug));
+    DropTablesOfTwoNodes(&cluster);
+    cluster.node(2).disk().Rot(ColumnFamily::kObjects, {}, {});
+    cluster.StartAll();
+    cluster.RunFor(2min);
+    EXPECT_EQ(cluster.Get(0, DroppedKey(0)).has_value(), bug != kNoBug);
+    if (bug != kNoBug) continue;
+    Must(cluster.world().Await(cluster.node(0).scope(0), cluster.node(0).admin().AcceptVolumeOf(cluster.IdOf(0))));
+    cluster.RunFor(1s);
+    ASSERT_TRUE(cluster.AwaitState({0, 1, 2}, "normal"));
+    EXPECT_THAT(cluster.Read(0, DroppedKey(0)), ::testing::IsEmpty());
+  }
 }
 
 TEST(DroppedTables, AreFetchedOnceWithoutReadsAlsoAcrossARestart) {

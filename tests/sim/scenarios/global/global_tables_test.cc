@@ -19,7 +19,9 @@ using ::testing::HasSubstr;
 class GlobalSites : public SharedSites {
  public:
   explicit GlobalSites(std::string_view bug = kNoBug, int count = 2, bool pulls = true)
-      : SharedSites(bug, {.sites = count, .shares = false, .pulls = pulls}) {
+      : GlobalSites(bug, {.sites = count, .shares = false, .pulls = pulls}, /*n_val=*/3) {}
+  GlobalSites(std::string_view bug, Setup setup, uint32_t n_val) : SharedSites(bug, setup) {
+    Must(Change("a", CreateBucketType{kTablesType, {ConflictPolicy::kConsistent, n_val}}));
     Share(kTablesType, names());
     EXPECT_TRUE(AwaitDecisions());
     CatchUp();
@@ -121,6 +123,37 @@ void GlobalHoldsOnlyWithout(std::string_view bug, const std::function<bool(Globa
 }
 
 void AddIndex(table::Definition* definition) { definition->schema.indexes.push_back(table::ByTag()); }
+
+TEST(GlobalTables, AcceptedLossMakesTheFirstReplicaStaleWithoutAnotherSite) {
+  for (const std::string_view bug : {kNoBug, std::string_view("replica-outlives-a-loss")}) {
+    GlobalSites group(bug, {.shares = false, .spares = 1}, /*n_val=*/1);
+    SimCluster& site = group["a"];
+    const auto topology = site.NewestTopology();
+    const NodeId home = topology->current.owner(table::kCatalogPartition);
+    std::string key = "k";
+    while (topology->current.owner(group.PartitionOf(key)) == home) key += 'k';
+    const NodeId lost = topology->current.owner(group.PartitionOf(key));
+    Must(group.Write("a", {.item = group.Order(key)}));
+    group.CatchUp();
+    group.Cut("a", "b");
+    group.at = site.FindNode(home).value();
+    site.node(site.FindNode(lost).value()).Crash();
+    group.world.RunFor(20s);
+    Must(group.Change("a", ReplaceMember{lost, {.id = site.IdOf(3), .name = "spare"}}));
+    Must(group.Change("a", AcceptLoss{{topology->cluster, {lost}, "ada", 0}, {0, 1, 2, 3, 4, 5, 6, 7}}));
+    group.world.RunFor(1min);
+    EXPECT_EQ(group.TagOf("a", key).find("is stale") != std::string::npos, bug == kNoBug) << group.TagOf("a", key);
+    EXPECT_FALSE(site.NewestTopology()->sites.replicas_lost);
+  }
+}
+
+TEST(GlobalTables, RemovedSiteRefusesWrites) {
+  GlobalSites group;
+  Must(group.Change("a", ChangeSites{ChangeSites::Kind::kRemove, "b"}));
+  group.world.RunFor(5s);
+  EXPECT_FALSE(group.Write("b", {.item = group.Order("k")}));
+  EXPECT_TRUE(group.Write("a", {.item = group.Order("k")}));
+}
 
 TEST(GlobalTables, WriteDoesNotWaitForTheAnswerToAnEarlierBatch) {
   GlobalSites group;

@@ -42,7 +42,10 @@ TEST(Gossip, IdleClusterSendsFewMessagesAndPublishesNoViews) {
   cluster.RunFor(60s);
   EXPECT_EQ(views, 5u) << "the present ones";
   // A ping, a gossip request and their responses per second.
-  EXPECT_LE(cluster.network().counts().messages - before, 5u * 60 * 4 * 12 / 10);
+  constexpr uint64_t kOfGossip = 5 * 60 * 4 * 12 / 10;
+  // A node that has synced its volume gives a mark to each other member.
+  constexpr uint64_t kOfMarks = 5 * 4 * 2;
+  EXPECT_LE(cluster.network().counts().messages - before, kOfGossip + kOfMarks);
 }
 
 TEST(Gossip, CrashedNodeIsDownForAllWithinSeconds) {

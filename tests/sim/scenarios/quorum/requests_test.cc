@@ -185,6 +185,14 @@ TEST_F(LimitedRequests, StoreNoObjectOverTheLimit) {
   EXPECT_EQ(cluster_.Read(1, kKey).size(), 1u);
 }
 
+TEST_F(LimitedRequests, ReplaceNoSiblingByOneThatExceedsTheLimit) {
+  Must(cluster_.Put(0, kKey, "small"));
+  const Bytes of_small = Must(cluster_.Get(0, kKey)).context;
+  Must(cluster_.Put(0, kKey, std::string(600, 'x')));
+  EXPECT_EQ(cluster_.Put(0, kKey, std::string(600, 'y'), of_small).error().code, Errc::kTooLarge);
+  Must(cluster_.Put(0, kKey, "still small", of_small));
+}
+
 class RequestsToTwoNodes : public Requests {
  protected:
   RequestsToTwoNodes() : Requests(Nodes(2)) {}

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/core/values/encoded_value.h"
+#include "node/service/journal/journal_recovery.h"
 #include "tests/sim/cluster/ring_watch.h"
 
 namespace dynamo::sim {
@@ -77,6 +78,8 @@ TEST(Reaping, CutsLongVectorOfAnActiveKey) {
     cluster.node(owner).Crash();
     WriteOps ops;
     ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kObjects, cluster.StorageKey(key), EncodeObject(object)});
+    // The journals know nothing of this write.
+    ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, kJournalLifeKey, {}});
     cluster.node(owner).disk().Apply(ops);
     EXPECT_EQ(clock_at(owner), 100u);
     cluster.node(owner).Start();

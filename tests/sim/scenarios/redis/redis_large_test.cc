@@ -398,6 +398,9 @@ TEST(RedisLarge, AHashThatIsDamagedOnAllOwnersIsNamedAndCanBeDeleted) {
     }
     hash.StartAll();
     ASSERT_TRUE(hash.AwaitWhole());
+    // No owner is intact, so an administrator declares one to be.
+    Must(hash.world().Await(hash.node(1).scope(0), hash.node(1).admin().AcceptVolumeOf(hash.IdOf(hash.at(1)))));
+    hash.RunFor(std::chrono::minutes(1));
     EXPECT_FALSE(hash.CanRead());
     // Tools go on after this error, and repeat the request after one that says "unavailable".
     for (const size_t place : {1, 2, 0}) {

@@ -81,6 +81,7 @@ class ClusterWithTable : public TestCluster {
     config.service.hint_bytes_max = 0;
     config.service.anti_entropy_interval = Duration(0);
     config.service.vclock_cache_entries = 0;
+    config.disk.memory_misses = 0;  // An object that needs a read of the disk enters no table.
     config.planted = planted;
     return config;
   }

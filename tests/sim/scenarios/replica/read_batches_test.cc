@@ -21,6 +21,7 @@ class MemoryReads : public testing::Test {
   }
   explicit MemoryReads(const SimClusterConfig& config = Config()) : cluster_(config) {
     Must(cluster_.Put(0, kKey, "value", {}, WithW(QuorumValue::All())));
+    cluster_.RunFor(1s);  // The nodes give each other marks of that write.
   }
 
   // Messages of so many reads that arrive at the same time.

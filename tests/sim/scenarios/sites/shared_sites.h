@@ -23,12 +23,14 @@ class SharedSites : public SiteGroup {
     Headroom headroom_of_b = {};
     uint64_t seed = 1;
     bool pulls = true;
+    size_t spares = 0;  // Beyond `nodes`.
   };
   static constexpr Duration kForGood = 100h;
 
   SharedSites(std::string_view bug, Setup setup) : SiteGroup(setup.seed) {
     SimClusterConfig config;
-    config.nodes = setup.nodes;
+    config.nodes = setup.nodes + setup.spares;
+    config.spares = setup.spares;
     config.partitions = 8;
     config.n_val = setup.n_val;
     config.planted = bug;

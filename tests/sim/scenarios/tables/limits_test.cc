@@ -108,6 +108,24 @@ TEST(TableLimits, ATableThatIsDeletedDuringABackupWithoutACutIsNotRestoredAsWhol
   }
 }
 
+TEST(TableLimits, NoNodeRemembersATableOfALostCatalog) {
+  for (const std::string_view bug : {kNoBug, std::string_view("lost-definitions-stay-cached")}) {
+    OrdersCluster cluster(bug, /*members=*/3, /*n_val=*/1, /*spares=*/1);
+    const table::KeyName catalog = cluster.orders->layout.CatalogHead();
+    const size_t lost = cluster.WalkOf({kTablesType, catalog.bucket, catalog.key})[0];
+    cluster.at = (lost + 1) % 3;
+    cluster.RunFor(10s);
+    ASSERT_NE(cluster.tables().Cached("orders"), nullptr);
+    const NodeId id = cluster.IdOf(lost);
+    cluster.Crash({lost});
+    cluster.Decide(ReplaceMember{id, cluster.MemberOf(3)});
+    cluster.Decide(AcceptLoss{{cluster.NewestTopology()->cluster, {id}, "ada", 0}, {0, 1, 2, 3, 4, 5, 6, 7}});
+    ASSERT_EQ(cluster.AwaitRest(), "");
+    cluster.RunFor(20s);
+    EXPECT_EQ(cluster.tables().Cached("orders") == nullptr, bug == kNoBug);
+  }
+}
+
 TEST(TableLimits, ABackupOfThreeNodesIsRestoredIntoOne) {
   OrdersCluster cluster;
   Must(CreateType(&cluster, {"seats", {ConflictPolicy::kConsistent, 3}}));

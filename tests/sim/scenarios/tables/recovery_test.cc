@@ -283,21 +283,30 @@ TEST(Recovery, AFolderWithLaterRoundsThanTheCatalogMakesAHole) {
   EXPECT_EQ(cluster.ItemsAt(before), Items{undone});
 }
 
+// The name of the undone round ends in a random number, of which each digit becomes `digit`.
+bool IgnoresAnUndoneRound(std::string_view bug, char digit) {
+  constexpr size_t kRandomDigits = 16;
+  LoggedCluster cluster(LoggedCluster::Config(bug)), ahead(LoggedCluster::Config(bug));
+  for (LoggedCluster* each : {&cluster, &ahead}) each->StartLog();
+  cluster.Crash({0, 1, 2});
+  ahead.PutIn(1, "undone");
+  EXPECT_TRUE(ahead.Poll([&] { return !ahead.RoundsWithChanges().empty(); }));
+  EXPECT_EQ(FilesIn(ahead, "log/rounds/").size(), FilesIn(cluster, "log/rounds/").size() + 1);
+  auto undone = ahead.files().extract(ahead.RoundsWithChanges().back().first);
+  undone.key().replace(undone.key().size() - kRandomDigits, kRandomDigits, kRandomDigits, digit);
+  cluster.files() = ahead.files();
+  cluster.files().insert(std::move(undone));
+  cluster.StartAll();
+  EXPECT_TRUE(cluster.AwaitWhole());
+  const table::Item afterwards = cluster.PutIn(2);
+  const Items restored = cluster.ItemsAt(cluster.Logged());
+  EXPECT_EQ(cluster.Log().window.size(), 1u);
+  return restored == Items{afterwards};
+}
+
 TEST(Recovery, OneRoundThatTheCatalogLacksIsNoPartOfAnyCut) {
-  for (const std::string_view bug : {kNoBug, std::string_view("unknown-round-stays")}) {
-    LoggedCluster cluster(LoggedCluster::Config(bug)), ahead(LoggedCluster::Config(bug));
-    for (LoggedCluster* each : {&cluster, &ahead}) each->StartLog();
-    cluster.Crash({0, 1, 2});
-    ahead.PutIn(1, "undone");
-    ASSERT_TRUE(ahead.Poll([&] { return !ahead.RoundsWithChanges().empty(); }));
-    ASSERT_EQ(FilesIn(ahead, "log/rounds/").size(), FilesIn(cluster, "log/rounds/").size() + 1);
-    cluster.files() = ahead.files();
-    cluster.StartAll();
-    ASSERT_TRUE(cluster.AwaitWhole());
-    const table::Item afterwards = cluster.PutIn(2);
-    EXPECT_EQ(cluster.ItemsAt(cluster.Logged()) == Items{afterwards}, bug == kNoBug);
-    EXPECT_EQ(cluster.Log().window.size(), 1u);
-  }
+  for (const std::string_view bug : {kNoBug, std::string_view("unknown-round-stays")})
+    EXPECT_EQ(IgnoresAnUndoneRound(bug, '0') && IgnoresAnUndoneRound(bug, 'f'), bug == kNoBug);
 }
 
 TEST(Recovery, TheLogResumesAfterTheCatalogWasLostAndAllOtherNodesHaveRestarted) {
@@ -537,11 +546,13 @@ TEST(Recovery, NoItemExpiresBeforeTheChangeThatRenewsIt) {
     cluster.Write(renewed);
     const WallMicros time = cluster.Logged();
     auto renewal = cluster.files().extract("log/" + cluster.RoundsWithChanges().back().second.files(0).name());
-    EXPECT_THAT(cluster.RestoreAs("copy", cluster.From(time)).gaps, ::testing::Contains(HasSubstr("stays CREATING")));
+    cluster.DeleteTable();
+    cluster.RunFor(10s);
+    EXPECT_THAT(cluster.RestoreAs("", cluster.From(time)).gaps, ::testing::Contains(HasSubstr("stays CREATING")));
     cluster.RunFor(3min);
     cluster.files().insert(std::move(renewal));
-    EXPECT_THAT(cluster.RestoreAs("copy", cluster.From(time)).gaps, IsEmpty());
-    cluster.orders = cluster.Load("copy");
+    EXPECT_THAT(cluster.RestoreAs("", cluster.From(time)).gaps, IsEmpty());
+    cluster.orders = cluster.Load("orders");
     // The other item expires now.
     return cluster.Poll([&] { return cluster.Present() == Items{renewed}; });
   });

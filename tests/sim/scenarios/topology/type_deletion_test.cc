@@ -19,6 +19,7 @@ class CartsCluster : public TestCluster {
  public:
   explicit CartsCluster(const BucketType& type = {}, uint64_t seed = 1) : TestCluster(Config(), seed) {
     Must(Change(0, CreateBucketType{"carts", type}));
+    RunFor(1s);  // A new cluster collects the names of its keys.
   }
   // The refusal; empty: it is done.
   std::string DeleteType(size_t at = 1) { return RefusalOf(Change(at, DeleteBucketType{"carts"})); }
@@ -62,6 +63,7 @@ TEST(TypeDeletion, ADeletedTypeWithOneCopyHoldsUpNeitherBackupsNorReplacements) 
     Must(cluster.Change(0, CreateBucketType{"carts", {policy, 1}}));
     Must(cluster.Put(0, kCart, "old"));
     Must(cluster.Delete(0, kCart));
+    cluster.RunFor(1s);  // A new cluster collects the names of its keys.
     Must(cluster.Change(0, DeleteBucketType{"carts"}));
     const NodeId lost = cluster.IdOf(2);
     cluster.Crash({2});

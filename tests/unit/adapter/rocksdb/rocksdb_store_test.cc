@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <string>
 
+#include "node/env/tables_dropped.h"
 #include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
 
 namespace dynamo {
@@ -131,10 +132,6 @@ std::string WriteWatchedLog(StoreFixture* fixture) {
   StoreSettings& settings = fixture->settings();
   settings.syncer.interval = Duration(0);
   EXPECT_TRUE(fixture->Open());
-  TestShard& shard = fixture->shard();
-  EXPECT_TRUE(shard.Run(shard.storage().WatchLog()));
-  // The watch outlasts a start.
-  EXPECT_TRUE(fixture->Open());
   for (int i = 0; i < 100; ++i) {
     const auto written = fixture->shard().Put(ColumnFamily::kMeta, std::to_string(100 + i), std::string(1000, 'v'));
     if (i == 49) EXPECT_TRUE(fixture->shard().Run(fixture->shard().storage().Sync(written.value())));
@@ -143,21 +140,42 @@ std::string WriteWatchedLog(StoreFixture* fixture) {
   return std::ranges::max(FilesIn(fixture->directory().path(), ".log"));
 }
 
-TEST(RocksdbStore, StaysClosedOnceAWatchedLogHasLostSyncedWrites) {
+TEST(RocksdbStore, NotesForGoodThatItsLogHasLostSyncedWrites) {
   StoreFixture fixture;
   const std::string log = WriteWatchedLog(&fixture);
   std::string bytes = ReadFile(log);
   bytes[bytes.size() / 4] ^= 1;
   WriteFile(log, bytes);
   for (int start = 0; start < 2; ++start) {
-    const Status opened = fixture.Open();
-    ASSERT_FALSE(opened);
-    EXPECT_EQ(opened.error().code, Errc::kCorrupt);
-    EXPECT_NE(opened.error().message.find("synced records"), std::string::npos) << opened.error().message;
+    ASSERT_TRUE(fixture.Open());
+    EXPECT_EQ(Text(fixture.shard().Get(ColumnFamily::kMeta, kRolledBackKey)), "1");
   }
-  EXPECT_TRUE(ReadFile(log) == bytes);
-  fs::remove(fixture.directory().path() + "/SYNCED");
-  EXPECT_TRUE(fixture.Open());
+  EXPECT_TRUE(ReadFile(fixture.directory().path() + "/damaged/" + fs::path(log).filename().string()) == bytes);
+}
+
+TEST(RocksdbStore, FindsItsSyncedPositionAtTheNextStart) {
+  StoreFixture fixture;
+  ASSERT_TRUE(fixture.Open());
+  const auto written = fixture.shard().Put(ColumnFamily::kObjects, "k", "v");
+  EXPECT_EQ(fixture.shard().storage().synced_position(), 0u);
+  ASSERT_TRUE(fixture.shard().Run(fixture.shard().storage().Sync(written.value())));
+  const uint64_t synced = fixture.shard().storage().synced_position();
+  EXPECT_GT(synced, fixture.shard().storage().position_at_start());
+  ASSERT_TRUE(fixture.Open());
+  EXPECT_GE(fixture.shard().storage().position_at_start(), synced);
+}
+
+TEST(RocksdbStore, IsErasedOnceAndKeepsTheRecordsThatWereNamed) {
+  StoreFixture fixture;
+  WriteWatchedLog(&fixture);
+  ASSERT_TRUE(fixture.Open());
+  ASSERT_TRUE(fixture.shard().Run(fixture.shard().storage().EraseAtNextStart({{"kept", "value"}})));
+  ASSERT_TRUE(fixture.Open());
+  EXPECT_TRUE(fixture.shard().Put(ColumnFamily::kMeta, "later", "value"));
+  ASSERT_TRUE(fixture.Open());
+  for (const char* key : {"kept", "later"}) EXPECT_EQ(Text(fixture.shard().Get(ColumnFamily::kMeta, key)), "value");
+  for (const char* key : {"100", kRolledBackKey})
+    EXPECT_EQ(fixture.shard().Get(ColumnFamily::kMeta, key).value(), std::nullopt) << key;
 }
 
 TEST(RocksdbStore, OpensIfAWatchedLogHasLostOnlyUnsyncedWrites) {
@@ -168,6 +186,7 @@ TEST(RocksdbStore, OpensIfAWatchedLogHasLostOnlyUnsyncedWrites) {
   WriteFile(log, bytes);
   for (int start = 0; start < 2; ++start) ASSERT_TRUE(fixture.Open());
   EXPECT_EQ(Text(fixture.shard().Get(ColumnFamily::kMeta, "149")), std::string(1000, 'v'));
+  EXPECT_EQ(fixture.shard().Get(ColumnFamily::kMeta, kRolledBackKey).value(), std::nullopt);
 }
 
 TEST(RocksdbStore, RejectsASecondStoreOnTheSameDirectory) {

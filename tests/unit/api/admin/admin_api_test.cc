@@ -63,6 +63,7 @@ class FakeAdmin : public AdminHandler {
     return std::nullopt;
   }
   std::vector<RepairProgress> Repairs() const override { return repairs; }
+  Async<Status> AcceptVolumeOf(NodeId) override { co_return Status{}; }
   Async<Result<std::vector<TreeRoot>>> TreeRoots(PartitionId partition) override {
     if (partition > 7) co_return Fail(Errc::kInvalidArgument, "no partition 8");
     co_return std::vector<TreeRoot>{{3, {1, 2}}};

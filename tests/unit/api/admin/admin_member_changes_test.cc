@@ -53,6 +53,7 @@ class DecidingAdmin : public AdminHandler {
   std::optional<RepairProgress> Repair(const std::string&) const override { return std::nullopt; }
   std::vector<RepairProgress> Repairs() const override { return {}; }
   Async<Result<std::vector<TreeRoot>>> TreeRoots(PartitionId) override { co_return std::vector<TreeRoot>{}; }
+  Async<Status> AcceptVolumeOf(NodeId) override { co_return Status{}; }
   void SetAdminApi(std::function<Async<AdminReply>(AdminCall)>) override {}
   Async<std::vector<Result<AdminReply>>> CallMembers(std::vector<NodeId>, AdminCall) override {
     co_return std::vector<Result<AdminReply>>{};

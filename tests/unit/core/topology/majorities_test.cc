@@ -45,7 +45,7 @@ TEST(Majorities, NeedAnOddNSyncsAndEnoughMembers) {
   constexpr ConflictPolicy kPolicy = ConflictPolicy::kConsistent;
   const auto refusal = [](BucketType type) { return ErrorOf(ClusterOf(3), CreateBucketType{"seats", type}).message; };
   EXPECT_THAT(refusal({kPolicy, 2}), HasSubstr("1, 3, 5 or 7"));
-  EXPECT_THAT(refusal({kPolicy, 5}), HasSubstr("members"));
+  EXPECT_EQ(After(ClusterOf(3), CreateBucketType{"seats", {kPolicy, 5}}).types.at("seats").n_val, 3u);
   EXPECT_THAT(refusal({kPolicy, 3, BucketType::Durability::kMemory}), HasSubstr("sync"));
   EXPECT_NE(refusal({.policy = kPolicy, .datatype = CrdtType::kCounter}), "");
 

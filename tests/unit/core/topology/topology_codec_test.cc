@@ -121,10 +121,10 @@ TEST(TopologyCodec, RejectsCountsThatExceedTheData) {
 
 TEST(TopologyCodec, ReportsUnsupportedFormats) {
   Bytes encoded = EncodeTopology(ATopology());
-  encoded[0] = 10;
+  encoded[0] = 11;
   const Result<Topology> decoded = DecodeTopology(encoded);
   ASSERT_FALSE(decoded);
-  EXPECT_THAT(decoded.error().message, testing::HasSubstr("format 10, but this version reads 1 to 9"));
+  EXPECT_THAT(decoded.error().message, testing::HasSubstr("format 11, but this version reads 1 to 10"));
 }
 
 TEST(TopologyCodec, RejectsViolatedInvariants) {

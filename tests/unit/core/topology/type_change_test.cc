@@ -7,6 +7,7 @@
 
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
+#include "node/core/version/ordered_bucket.h"
 #include "tests/lib/pending_owners.h"
 #include "tests/unit/core/topology/ring_changing.h"
 
@@ -128,6 +129,26 @@ RC_GTEST_PROP(ChangeOfN, CancellingRestoresTheOriginalTopology, (uint64_t seed))
   RC_ASSERT(change.topology.types.at("siblings").n_val == change.before.types.at("siblings").n_val);
   RC_ASSERT(change.topology.current == change.before.current);
   RC_ASSERT(change.topology.change_since == 0);
+}
+
+TEST(WantedN, OfTheFirstTablesNeedsNoNewFormat) {
+  const Topology laptop = After(ClusterOf(1), CreationOfTablesType());
+  EXPECT_EQ(laptop.types.at(kTablesType).n_val, 1u);
+  EXPECT_EQ(laptop.types.at(kTablesType).n_wanted, 3u);
+  EXPECT_FALSE(laptop.NeedsFormat10());
+  EXPECT_EQ(DecodeTopology(EncodeTopology(laptop)), laptop);
+  EXPECT_FALSE(ApplyChange(laptop, {"again", {}, CreationOfTablesType()}).value().next);
+}
+
+TEST(WantedN, SurvivesTheEncodingAndSoDoesItsAbsence) {
+  const Topology pinned = After(After(ClusterOf(1), CreationOfTablesType()), ChangeBucketType{kTablesType, 1});
+  const Topology growing = After(ClusterOf(4), CreateBucketType{"seats", {ConflictPolicy::kConsistent, 5}});
+  EXPECT_EQ(pinned.types.at(kTablesType).n_wanted, 0u);
+  EXPECT_EQ(growing.types.at("seats").n_val, 3u);
+  for (const Topology& topology : {pinned, growing}) {
+    EXPECT_TRUE(topology.NeedsFormat10());
+    EXPECT_EQ(DecodeTopology(EncodeTopology(topology)), topology);
+  }
 }
 
 TEST(TypeDeletion, SurvivesTheEncodingAndLetsTheSameOperationCreateTheTypeAgain) {

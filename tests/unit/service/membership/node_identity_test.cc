@@ -87,11 +87,21 @@ TEST_F(IdentityTest, EachStartHasUniqueBootNumberDespiteCrashes) {
 
 TEST_F(IdentityTest, StaleVolumeIsReportedAtEveryLaterStart) {
   EXPECT_FALSE(LoadOnce()->rolled_back);
+  Put(ColumnFamily::kObjects, "key", "value");
   {
     Process process(&world, &disk, ++starts);
     ASSERT_TRUE(world.Await(process.scope, MarkRolledBack(process.env)));
   }
   for (int i = 0; i < 3; ++i) EXPECT_TRUE(LoadOnce()->rolled_back);
+}
+
+TEST_F(IdentityTest, EmptyVolumeThatHasLostItsLogBelongsToANewNode) {
+  const NodeId before = LoadOnce()->node;
+  Put(ColumnFamily::kMeta, kRolledBackKey, "1");
+  const NodeId after = LoadOnce()->node;
+  EXPECT_NE(after, before);
+  EXPECT_FALSE(LoadOnce()->rolled_back);
+  EXPECT_EQ(LoadOnce()->node, after);
 }
 
 TEST_F(IdentityTest, DirectoryOfNamesBelongsToTheReleasesThatKeepIt) {
