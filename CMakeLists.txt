@@ -1,4 +1,5 @@
-cmake_minimum_required(VERSION 3.25)
+# The oldest version is that of Debian 12, where ./quickstart needs no other source of packages.
+cmake_minimum_required(VERSION 3.25...4.4)
 
 # Presets name a compiler. If it is missing, CMake's own message does not say which package to install.
 if(CMAKE_CXX_COMPILER)

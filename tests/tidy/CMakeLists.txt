@@ -1,5 +1,5 @@
 # Static checks: common linters, and the project's own rules, which those do not cover.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 set(here "${CMAKE_CURRENT_SOURCE_DIR}")
 
 foreach(linter IN ITEMS clang-format shellcheck ruff mypy eslint)
