@@ -101,7 +101,7 @@ def compare_costs(subjects: dict[str, Subject], rounds: int) -> list[bool]:
     costs["on"] += max(0, between["on"] - between["off"]) / writes["on"]
     verdicts = [is_within("server time with the log, over that without", costs["on"] / costs["off"], ON_OVER_OFF_MAX)]
     if "old" in subjects:
-        ratios = [off / old for off, old in zip(turns["off"], turns["old"])]
+        ratios = [off / old for off, old in zip(turns["off"], turns["old"], strict=False)]
         low, median, high = statistics.quantiles(ratios, n=4)
         more = f"; quartiles {low:.3f} and {high:.3f}, all turns together {costs['off'] / costs['old']:.3f}"
         verdicts.append(is_within("server time without the log, over that of the old programs", median, OFF_OVER_OLD_MAX, more))

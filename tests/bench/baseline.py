@@ -31,7 +31,7 @@ def alternate(name: str, old: Setup, new: Setup, arguments: argparse.Namespace) 
     """Returns the runs of the old build, and those of the new."""
     results: list[list[Result]] = [[], []]
     with rows.ROWS[arguments.old_row or name.removesuffix("-ring")](old) as old_store, rows.ROWS[name](new) as new_store:
-        builds = list(zip((old_store, new_store), results))
+        builds = list(zip((old_store, new_store), results, strict=False))
         for store, _ in builds:
             store.prepare()
         for mix in (mix for mix in rows.mixes_of(new_store) if mix in arguments.mixes):
@@ -45,7 +45,7 @@ def alternate(name: str, old: Setup, new: Setup, arguments: argparse.Namespace) 
 
 
 def show(old: list[Result], new: list[Result]) -> None:
-    ratios = [after.cpu_us / before.cpu_us for before, after in zip(old, new)]
+    ratios = [after.cpu_us / before.cpu_us for before, after in zip(old, new, strict=False)]
     line = f"{new[0].store + ', ' + new[0].mix:22} {statistics.median(ratios):5.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
     for field, places in COLUMNS.values():
         line += " / ".join(f"{statistics.median(getattr(run, field) for run in runs):.{places}f}" for runs in (old, new)).rjust(15)

@@ -99,7 +99,7 @@ def compare_other_tables(binaries: pathlib.Path, old: pathlib.Path) -> bool:
             which = (turn + turn // 2) % 2
             before, count = subjects[which].server_seconds(), subjects[which].write(1)
             costs[which].append((subjects[which].server_seconds() - before) / count)
-    ratio = statistics.median(new / earlier for new, earlier in zip(*costs))
+    ratio = statistics.median(new / earlier for new, earlier in zip(*costs, strict=False))
     return is_within("server time for a write to a table without replicas, over that of the old programs", ratio, OTHER_TABLES_RATIO_MAX)
 
 

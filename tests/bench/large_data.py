@@ -68,7 +68,7 @@ class DataSet:
         # After a start, anti-entropy reads all data. That would be charged to the requests of a few seconds.
         quiet = dataclasses.replace(setup, options=stores.NO_ANTI_ENTROPY)
         with self.cloned(setup) as folder, self.serve(quiet, folder) as store:
-            for server, work in zip(store.compactions, json.loads((folder / OPEN_CYCLES).read_text())):
+            for server, work in zip(store.compactions, json.loads((folder / OPEN_CYCLES).read_text()), strict=False):
                 server.open_cycle = tables.Work(**work)
             yield dataclasses.replace(store, large=True, cold=cold)
 

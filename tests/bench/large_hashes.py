@@ -70,7 +70,7 @@ def measure(cluster: Cluster) -> bool:
         for _ in range(ROUNDS if work != "HGETALL" else 1):
             for size, rounds in costs.items():
                 rounds.append(cost(cluster, client, work, size))
-        medians = {size: [statistics.median(values) for values in zip(*rounds)] for size, rounds in costs.items()}
+        medians = {size: [statistics.median(values) for values in zip(*rounds, strict=False)] for size, rounds in costs.items()}
         for size, (waited, busy, sent) in medians.items():
             print(f"{work:7} of {size:6,} fields: {waited:6.0f} µs, {busy:6.0f} µs of processor time, {sent:7.0f} bytes between nodes")
         ratios[work] = medians[LARGE][0] / medians[SMALL][0]

@@ -75,10 +75,10 @@ def measure(cluster: Cluster) -> bool:
         sets.build(f"small-{turn}", SMALL)
         costs[SMALL].append(cost_of_addition(cluster, sets, f"small-{turn}", f"round-{turn}"))
         costs[LARGE].append(cost_of_addition(cluster, sets, "large", f"round-{turn}"))
-    medians = {size: [statistics.median(values) for values in zip(*rounds)] for size, rounds in costs.items()}
+    medians = {size: [statistics.median(values) for values in zip(*rounds, strict=False)] for size, rounds in costs.items()}
     for size, (microseconds, sent) in medians.items():
         print(f"adding one element to {size:7,}: {microseconds:6.0f} µs of processor time, {sent:6.0f} bytes between nodes")
-    ratios = [large / small for small, large in zip(medians[SMALL], medians[LARGE])]
+    ratios = [large / small for small, large in zip(medians[SMALL], medians[LARGE], strict=False)]
     print(f"ratio: {ratios[0]:.2f} in processor time, {ratios[1]:.2f} in bytes; the limit is {RATIO_MAX}")
     return all(ratio <= RATIO_MAX for ratio in ratios)
 

@@ -89,7 +89,7 @@ def failure(cluster: Cluster, seconds: float) -> bool:
         load.stop()
     cluster.restart(killed)
     holds = True
-    for table, load in zip(TABLES, loads):
+    for table, load in zip(TABLES, loads, strict=False):
         differences = load.differences(others[0].address)
         print(f"{table}: {dict(sorted(load.outcomes.items()))}; {differences or 'the index and the stream equal the table'}", flush=True)
         holds &= not differences and all(kind == "affected" or outcome == "ok" for kind, outcome in load.outcomes)

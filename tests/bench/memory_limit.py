@@ -61,7 +61,7 @@ def main() -> int:
         cgroups = [stack.enter_context(confined(node, parent, int(arguments.limit_mib * (1 << 20)))) for node in nodes]
         tables.drop([folder])  # Pages that another process has read would not count towards the limit.
         served = serves(setup, nodes, cgroups, arguments.seconds)
-        for node, cgroup in zip(nodes, cgroups):
+        for node, cgroup in zip(nodes, cgroups, strict=False):
             peak = f"peak anonymous memory {cgroup.peak_anonymous / (1 << 20):.0f} of {arguments.limit_mib:.0f} MiB"
             print(f"{node.address}: {'KILLED' if cgroup.has_killed() else 'not killed'}, {peak}")
     return 0 if served else 1

@@ -46,7 +46,7 @@ def measure(what: str, nodes: list[Node], work: Callable[[], float]) -> None:
     before, began = processor_seconds(nodes), time.monotonic()
     moved = work()
     seconds = time.monotonic() - began
-    used = [after - earlier for earlier, after in zip(before, processor_seconds(nodes))]
+    used = [after - earlier for earlier, after in zip(before, processor_seconds(nodes), strict=False)]
     each = " + ".join(f"{one:.1f}" for one in used)
     print(f"{what}: {seconds:.1f} s, {moved / MIB / seconds:.1f} MiB/s, processor {sum(used):.1f} s ({each})", flush=True)
 

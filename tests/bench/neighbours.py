@@ -152,12 +152,12 @@ def main() -> int:
         before = beside(even, lambda _: True)[0]
         results = {name: beside(load, is_named) for name, load, is_named in cases if arguments.only in name}
         after = beside(even, lambda _: True)[0]
-    usual = [(one + other) / 2 for one, other in zip(percentiles(before), percentiles(after))]
+    usual = [(one + other) / 2 for one, other in zip(percentiles(before), percentiles(after), strict=False)]
     print(f"capacity: {capacity:.0f} requests a second")
     print("neighbour | failed | reads: p99, p99.9 | writes: p99, p99.9 | named after")
     print(f"an even load | {before['errors'] + after['errors']} | " + ", ".join(f"{ms:.0f} ms" for ms in usual))
     for name, (victim, seconds) in results.items():
-        ratios = ", ".join(f"{ms / usual_ms:.1f}" for ms, usual_ms in zip(percentiles(victim), usual))
+        ratios = ", ".join(f"{ms / usual_ms:.1f}" for ms, usual_ms in zip(percentiles(victim), usual, strict=False))
         print(f"{name} | {victim['errors']} {victim['first_error']}| {ratios} | {seconds:.1f} s")
     return 1 if any(victim["errors"] or seconds > NAMED_WITHIN_SECONDS for victim, seconds in results.values()) else 0
 

@@ -112,7 +112,7 @@ def server_us(results: list[Result]) -> float:
 def table_of_pairs(runs: Runs) -> str:
     lines = []
     for work, *stores in PAIRS:
-        for first_cell, (name, title) in zip((work, ""), stores):
+        for first_cell, (name, title) in zip((work, ""), stores, strict=False):
             figures = (f"{rate(runs[name, mix]):,.0f} | {server_us(runs[name, mix]):,.0f} µs" for mix in MIXES)
             lines.append(f"| {first_cell} | {title} | {' | '.join(figures)} |")
     return "\n".join(lines)
@@ -135,7 +135,7 @@ def picture(runs: Runs) -> str:
         for group, (work, *stores) in enumerate(PAIRS):
             top = 34 + 66 * group
             parts.append(f'<text x="12" y="{top + 10}" font-weight="bold">{work}</text>' * (column == 0))
-            for row, ((name, title), colour) in enumerate(zip(stores, ("#2b6cb0", "#a0aec0"))):
+            for row, ((name, title), colour) in enumerate(zip(stores, ("#2b6cb0", "#a0aec0"), strict=False)):
                 y, width = top + 16 + 20 * row, (panel - 70) * rate(runs[name, mix]) / most
                 parts.append(f'<text x="12" y="{y + 12}">{title}</text>' * (column == 0))
                 parts.append(f'<rect x="{x}" y="{y}" width="{width:.0f}" height="16" fill="{colour}"/>')

@@ -58,7 +58,7 @@ def watch(name: str, counters: list[Counter], event: Callable[[], object], secon
             time.sleep(seconds)
         finally:
             over.set()
-    requests, wrong, longest = zip(*(run.result() for run in runs))
+    requests, wrong, longest = zip(*(run.result() for run in runs), strict=False)
     print(f"{name:24} {sum(requests):7} requests, {sum(wrong)} failed, longest {1000 * max(longest):4.0f} ms", flush=True)
     return int(sum(wrong))
 

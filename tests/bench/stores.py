@@ -69,7 +69,7 @@ class Store:
     def count_compactions(self, folders: list[pathlib.Path]) -> None:
         """From now on, a run that writes returns when flushes and compactions have ended. `folders` has one for each server."""
         tables.settle(self.pids)
-        self.compactions = [tables.Compactions(pid, folder) for pid, folder in zip(self.pids, folders)]
+        self.compactions = [tables.Compactions(pid, folder) for pid, folder in zip(self.pids, folders, strict=False)]
 
     def run(self, reads: int, *arguments: str) -> dict[str, Any]:
         command = [str(self.binaries / "dynamo-bench"), "--protocol", self.protocol, "--endpoints", ",".join(self.endpoints)]
@@ -121,7 +121,7 @@ def processes(commands: list[list[str]], port: int, in_turn: bool = False, addre
     """Runs a command for each address, and continues once all accept connections. `in_turn`: each starts after the last."""
     running: list[subprocess.Popen[bytes]] = []
     try:
-        for address, command in zip(addresses, commands):
+        for address, command in zip(addresses, commands, strict=False):
             running.append(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
             if in_turn:
                 await_port(address, port)

@@ -104,8 +104,8 @@ def list_store(cluster: Cluster, objects: int, failures: Failures) -> None:
     for _ in keys_of(first, "bench"):
         count += 1
         if count % 10_000 == 0:
-            most = [max(pair) for pair in zip(most, resident_bytes(cluster))]
-    grown = max(after - before for before, after in zip(memory, most))
+            most = [max(pair) for pair in zip(most, resident_bytes(cluster), strict=False)]
+    grown = max(after - before for before, after in zip(memory, most, strict=False))
     seconds = time.monotonic() - began
     failures.check(count == objects, f"{count:,} keys of a bucket in {seconds:.1f} s")
     failures.check(grown < MEMORY_GROWS_MAX, f"the memory of a node grew by {grown / (1 << 20):.1f} MiB meanwhile")

@@ -72,7 +72,7 @@ class Bank:
         while not self.ended.wait(client.random.uniform(0, THINK_SECONDS_MAX)):
             first = client.random.randrange(0, ACCOUNTS, ACCOUNTS_OF_A_BRANCH)
             branch, amount = range(first, first + ACCOUNTS_OF_A_BRANCH), next(self.amounts)
-            changes = zip(client.random.sample(branch, 2), (amount, -amount))
+            changes = zip(client.random.sample(branch, 2), (amount, -amount), strict=False)
             updates = [{"Update": account(number) | self.update(change)} for number, change in changes]
             began = time.time()
             client.call("TransactWriteItems", TransactItems=updates, ClientRequestToken=str(amount))

@@ -194,7 +194,7 @@ class ClosedPorts(unittest.TestCase):
             def restart_all(counts: bound_clients.Counts, options: list[str]) -> None:
                 """As a load balancer does, the clients leave a node before it stops."""
                 nonlocal used
-                for node, other in zip(cluster.nodes, [*ADDRESSES[1:], HOST]):
+                for node, other in zip(cluster.nodes, [*ADDRESSES[1:], HOST], strict=False):
                     used = dataclasses.replace(used, host=other)
                     await_requests(counts)
                     node.options = options

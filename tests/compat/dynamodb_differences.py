@@ -141,7 +141,7 @@ def only_removes(update: Json) -> bool:
 def changes_only(records: list[Json]) -> list[Json]:
     """Leaves out each MODIFY that the stream's images do not show as a change."""
     kept: list[Json] = []
-    for record, following in zip(records, [*records[1:], {"dynamodb": {}}]):
+    for record, following in zip(records, [*records[1:], {"dynamodb": {}}], strict=False):
         old = record["dynamodb"].get("OldImage") or (kept and kept[-1]["dynamodb"].get("NewImage"))
         new = record["dynamodb"].get("NewImage") or following["dynamodb"].get("OldImage")
         if record["eventName"] != "MODIFY" or (old and new and old != new):

@@ -339,7 +339,7 @@ class OnNode(unittest.TestCase):
     def send_all(self, requests: dict[str, tuple[str, Json]]) -> dict[str, str | None]:
         """Returns the error for each subject. Concurrent writes share their syncs."""
         answers = POOL.map(lambda subject: self.clients[subject].send(*requests[subject]), requests)
-        return dict(zip(requests, map(error_of, answers)))
+        return dict(zip(requests, map(error_of, answers), strict=False))
 
     def key(self, subject: str) -> Json:
         return {"p": {"S": "a"}, "s": {"S": subject}}
@@ -395,7 +395,7 @@ class Conditions(OnNode):
             answer = self.send("TransactWriteItems", TransactItems=[{"ConditionCheck": check | {"Key": self.key(each)}} for each in SUBJECTS])
             if "CancellationReasons" not in answer:
                 return error_of(answer) or ALL
-            return {subject for subject, reason in zip(SUBJECTS, answer["CancellationReasons"]) if reason["Code"] == "None"}
+            return {subject for subject, reason in zip(SUBJECTS, answer["CancellationReasons"], strict=False) if reason["Code"] == "None"}
 
         self.check(EXPRESSIONS, evaluate)
 
@@ -504,7 +504,7 @@ class Actions(OnNode):
         self.assert_refused(self.send("UpdateItem", UpdateExpression="REMOVE v", ConditionExpression="attribute_exists(p)", **absent), FAILED)
         # The other item of each transaction is in the same collection or in another one.
         others = [self.key("S") | {"p": {"S": name}} for name in "abc"]
-        for removal, other in zip(removals, others):
+        for removal, other in zip(removals, others, strict=False):
             self.call("TransactWriteItems", TransactItems=[{"Update": absent | removal}, {"Put": {"TableName": self.table, "Item": other}}])
         self.assertCountEqual(self.node.scan(TableName=self.table, ConsistentRead=True), others)
         self.assertCountEqual([record["dynamodb"]["Keys"] for record in self.node.close_and_read_stream(self.table)], others)

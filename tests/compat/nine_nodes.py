@@ -139,7 +139,7 @@ class Store:
         read = {b"string": b"GET", b"hash": b"HGETALL", b"set": b"SMEMBERS"}[kind]
         found, value, expiry = self.redis(database, [b"TYPE", name], [read, name], [b"PEXPIRETIME", name])
         if isinstance(value, list):
-            value = dict(zip(value[::2], value[1::2])) if kind == b"hash" else sorted(value)
+            value = dict(zip(value[::2], value[1::2], strict=False)) if kind == b"hash" else sorted(value)
         return None if found == b"+none" else (found[1:], value, expiry)
 
     def scan(self, database: int, *options: bytes) -> list[bytes]:

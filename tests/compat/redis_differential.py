@@ -172,7 +172,7 @@ def same(command: Command, ours: Any, theirs: Any) -> bool:
             a == b or (isinstance(a, int) and isinstance(b, int) and abs(a - b) < 20_000 and a > 50)
             or (isinstance(a, list) and isinstance(b, list) and sorted(str(a)) == sorted(str(b)))
             or (isinstance(a, bytes) and isinstance(b, bytes) and a[:1] + b[:1] == b"--" and a.split()[0] == b.split()[0])
-            for a, b in zip(ours, theirs)
+            for a, b in zip(ours, theirs, strict=False)
         )  # fmt: skip
     a, b = shown(command, ours), shown(command, theirs)
     return a == b or (isinstance(a, int) and isinstance(b, int) and a > 5 and abs(a - b) == 1 and b"T" in command[0].upper())
@@ -188,7 +188,7 @@ def compare(nodes: list[str], seed: int, count: int) -> bool:
         while len(history) < count:
             for connection, commands in random_steps(chance, len(clients)):
                 ours, theirs = clients[connection].run(commands), references[connection].run(commands)
-                for command, a, b in zip(commands, ours, theirs):
+                for command, a, b in zip(commands, ours, theirs, strict=False):
                     history.append((command, a, b))
                     if not same(command, a, b):
                         for past, got, expected in history[-60:]:

@@ -111,7 +111,7 @@ def errors_of_the_store(trial: Trial) -> None:
     names = [b"%d" % number for number in range(len(failures))]
     trial.redis.run([[b"SET", name, b"v"] for name in [*names, b"unreadable", b"fatal", b"k" * 5000, b"other kind"]])
     trial.ours.call(b"SADD", b"other kind", b"a")
-    pending = {(verb, name): failure for verb in (b"GET", b"SET") for name, failure in zip(names, failures)}
+    pending = {(verb, name): failure for verb in (b"GET", b"SET") for name, failure in zip(names, failures, strict=False)}
 
     def answer(command: Command) -> bytes | None:
         always = {(b"GET", b"unreadable"): b"-ERR the disk has failed", (b"SET", b"fatal"): b""}

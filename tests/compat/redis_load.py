@@ -53,7 +53,7 @@ def read_state(client: Client, kind: str, name: bytes) -> State:
     read = b"HGETALL" if kind.endswith("hash") else b"SMEMBERS" if kind.endswith("set") else b"GET"
     value, expiry = client.run([[read, name], [b"EXPIRETIME", name]])
     if isinstance(value, list):
-        value = (dict(zip(value[::2], value[1::2])) if read == b"HGETALL" else dict.fromkeys(value, b"")) or None
+        value = (dict(zip(value[::2], value[1::2], strict=False)) if read == b"HGETALL" else dict.fromkeys(value, b"")) or None
     return State(value, -1 if expiry == -2 else expiry)
 
 

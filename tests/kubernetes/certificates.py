@@ -35,7 +35,7 @@ def from_the_first_pod(kube: Kubernetes) -> str:
     pods = sorted(scaling.nodes(kube))
     handshakes = [metric(kube, pod, 'dynamo_tls_handshakes_total{use="peer"}') for pod in pods]
     if not all(handshakes):
-        raise Failed(f"handshakes between nodes: {dict(zip(pods, handshakes))}")
+        raise Failed(f"handshakes between nodes: {dict(zip(pods, handshakes, strict=False))}")
     return f"'{plaintext.strip()}'; peers' handshakes {[int(count) for count in handshakes]}"
 
 

@@ -105,7 +105,7 @@ def follow(page: str, blocks: list[Block], build: pathlib.Path) -> str:
             done = subprocess.run([*namespaces, "bash", "-ec", script], stderr=errors, stdout=errors, timeout=SECONDS_EACH,
                                   env={**os.environ, "PATH": f"{build / 'bin'}:{os.environ['PATH']}"})
         outputs = [path.read_text(errors="replace") for number in range(len(blocks)) if (path := pathlib.Path(scratch) / str(number)).exists()]
-        for block, output in zip(blocks, outputs):
+        for block, output in zip(blocks, outputs, strict=False):
             if not block.matches(output):
                 return f"{block.commands}printed\n{output}\nand not\n{block.output}"
         if done.returncode != 0:

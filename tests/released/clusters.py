@@ -54,7 +54,7 @@ class FixtureCluster(Cluster):
         options = (*WITH_REDIS, *WITH_DYNAMODB, "--shards", "1", "--memory-budget-bytes", "128MiB")
         super().__init__(binaries, [address(number) for number in numbers], options=options)
         self._zones = [f"z{number}" for number in numbers]
-        for number, zone, node in zip(numbers, self._zones, self.nodes):
+        for number, zone, node in zip(numbers, self._zones, self.nodes, strict=False):
             node.name, node.data_directory = f"r{number}", self._directory / str(number)
             node.options += ["--zone", zone]
         if site is not None:
@@ -73,7 +73,7 @@ class FixtureCluster(Cluster):
         """Makes a new cluster of empty nodes."""
         for node in self.nodes:
             node.start()
-        members = ",".join(f"{node.address}:{PEER_PORT}={zone}" for node, zone in zip(self.nodes, self._zones))
+        members = ",".join(f"{node.address}:{PEER_PORT}={zone}" for node, zone in zip(self.nodes, self._zones, strict=False))
         self._until(["cluster", "create", "--members", members, *ring_options, "--admin", f"{self.nodes[0].address}:{ADMIN_PORT}"])
         self._await_ready()
 

@@ -70,6 +70,6 @@ def check(binaries: pathlib.Path, archive: pathlib.Path) -> Iterator[str]:
         for site in sites:
             site.unpack(archive)
             site.start()
-        for node, found in zip((EU, US), settled(lambda: (_read(EU), _read(US)), (MERGED, MERGED))):
+        for node, found in zip((EU, US), settled(lambda: (_read(EU), _read(US)), (MERGED, MERGED)), strict=False):
             if found != MERGED:
                 yield f"the replica at {address(node)} lacks the later write of {sorted({key for key, _ in found.items() ^ MERGED.items()})}"

@@ -33,7 +33,7 @@ class Database:
         kind = self.call("TYPE", key).decode().removeprefix("+")
         if kind == "hash":
             words = self.call("HGETALL", key)
-            value = sorted(zip(words[::2], words[1::2]))
+            value = sorted(zip(words[::2], words[1::2], strict=False))
         else:
             value = sorted(self.call("SMEMBERS", key)) if kind == "set" else self.call("GET", key)
         return [kind, hashlib.sha256(repr(value).encode()).hexdigest()[:16], self.call("PEXPIRETIME", key)]

@@ -101,12 +101,14 @@ class Model:
             self.statuses.pop(token, None)
         if (status := self.begin(token, transaction, turn))[0] != transaction:
             return status
-        is_locked = any(value is not None or lock.value is not None for item, value in zip(TOGETHER, values) for lock in self.locks_of(item))
+        is_locked = any(value is not None or lock.value is not None
+                        for item, value in zip(TOGETHER, values, strict=False) for lock in self.locks_of(item))
         if (is_locked and self.has("step-heeds-locks")) or self.random.random() < 0.3:
             del self.statuses[token]
             return False
-        self.commit(token, transaction, turn, [Lock(item, transaction, token, self.stored[item], value, 0) for item, value in zip(TOGETHER, values)])
-        for item, value in zip(TOGETHER, values):
+        self.commit(token, transaction, turn,
+                    [Lock(item, transaction, token, self.stored[item], value, 0) for item, value in zip(TOGETHER, values, strict=False)])
+        for item, value in zip(TOGETHER, values, strict=False):
             if value is not None:
                 self.store(item, value, self.fences[item])
         if not self.has("step-stores-status"):

@@ -62,7 +62,7 @@ def _iterated_lookups(tree: Tree) -> Iterator[Violation]:
         if not file.path.startswith(FOLDERS):
             continue
         names = set()
-        for raw, code in zip(file.lines, file.code_lines):
+        for raw, code in zip(file.lines, file.code_lines, strict=False):
             if LOOKUP_ONLY in raw and (match := _DECLARED.search(code)):
                 names.add(match[1])
         sibling = re.sub(r"\.h$", ".cc", file.path)

@@ -17,7 +17,7 @@ Steps = list[Callable[[], None]]
 
 def definition(**types: str) -> dict[str, Any]:
     return {"TableName": TABLE, "BillingMode": "PAY_PER_REQUEST",
-            "KeySchema": [{"AttributeName": name, "KeyType": kind} for name, kind in zip(types, ("HASH", "RANGE"))],
+            "KeySchema": [{"AttributeName": name, "KeyType": kind} for name, kind in zip(types, ("HASH", "RANGE"), strict=False)],
             "AttributeDefinitions": [{"AttributeName": name, "AttributeType": kind} for name, kind in types.items()]}  # fmt: skip
 
 

@@ -30,7 +30,7 @@ class Refused(Exception):
 
 
 def key_schema(*names: str) -> list[Json]:
-    return [{"AttributeName": name, "KeyType": kind} for name, kind in zip(names, ("HASH", "RANGE"))]
+    return [{"AttributeName": name, "KeyType": kind} for name, kind in zip(names, ("HASH", "RANGE"), strict=False)]
 
 
 def attribute_definitions(**types: str) -> list[Json]:
