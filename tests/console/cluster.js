@@ -12,7 +12,7 @@ const kStartMs = 30_000;
 /** Repeats `attempt` until it returns something true, and returns that. An error counts as false. */
 export async function until(what, attempt, limitMs = kStartMs) {
   const end = Date.now() + limitMs;
-  for (let last = 'false'; ; ) {
+  for (let last = 'false'; ;) {
     try {
       const result = await attempt();
       if (result) return result;

@@ -132,7 +132,7 @@ const kBlocks = [
 /** The elements of a page. */
 export function render(markdown, page) {
   const out = [];
-  for (let rest = `${markdown.trimEnd()}\n`; rest !== ''; ) {
+  for (let rest = `${markdown.trimEnd()}\n`; rest !== '';) {
     const [found, make] = kBlocks
       .map(([pattern, block]) => [rest.match(pattern), block])
       .find(([match]) => match?.index === 0) ?? [[rest], () => h('p', null, rest)];

@@ -32,7 +32,7 @@ function parsePart(part) {
 export function parseMultipart(body, contentType) {
   const delimiter = `\r\n--${contentType.match(/boundary="?([^";]+)/)[1]}`;
   const parts = [];
-  for (let at = find(body, delimiter, 0); at >= 0; ) {
+  for (let at = find(body, delimiter, 0); at >= 0;) {
     const begin = at + delimiter.length;
     at = find(body, delimiter, begin);
     if (at >= 0) parts.push(parsePart(body.subarray(begin, at)));
