@@ -24,8 +24,7 @@ type client interface {
 
 // hadNoEffect tells whether the call was not sent, or the node says that it has changed nothing.
 func hadNoEffect(err error) bool {
-	var failure *net.OpError
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*net.OpError](err); ok {
 		return failure.Op == "dial"
 	}
 	text := err.Error()
@@ -37,7 +36,7 @@ type redisClient struct{ *redis.Client }
 
 func newRedisClient(host string) client {
 	return redisClient{redis.NewClient(&redis.Options{
-		Addr: host + ":6379", MaxRetries: -1, PoolSize: 64, DialTimeout: connectTimeout, ReadTimeout: replyTimeout})}
+		Addr: host + ":6379", MaxRetries: -1, DialerRetries: 1, PoolSize: 64, DialTimeout: connectTimeout, ReadTimeout: replyTimeout})}
 }
 
 func (r redisClient) send(name string, c call) (got reply, err error) {

@@ -52,9 +52,7 @@ func (h *history) record(id int, to client, c call) (reply, error) {
 	ended := time.Since(began)
 	h.Lock()
 	defer h.Unlock()
-	if ended-sent > h.longest {
-		h.longest = ended - sent
-	}
+	h.longest = max(h.longest, ended-sent)
 	switch {
 	case err == nil:
 		h.answered++
@@ -84,7 +82,7 @@ func (p *protocol) runClient(id int, h *history, random *rand.Rand) {
 	node, seen := random.Intn(len(p.nodes)), int64(0)
 	for !stopping.Load() && !h.isRetired() {
 		c := call{verb: p.verbs[random.Intn(len(p.verbs))]}
-		for key := 0; key < p.keys; key++ {
+		for key := range p.keys {
 			c.values[key] = lastValue.Add(2 * callsOfAKeyMax)
 		}
 		if c.verb == swapIfEqual {
@@ -101,9 +99,8 @@ func (p *protocol) runClient(id int, h *history, random *rand.Rand) {
 
 func together(count int, work func(index int)) {
 	var all sync.WaitGroup
-	for index := 0; index < count; index++ {
-		all.Add(1)
-		go func(index int) { defer all.Done(); work(index) }(index)
+	for index := range count {
+		all.Go(func() { work(index) })
 	}
 	all.Wait()
 }
@@ -139,9 +136,7 @@ func (p *protocol) check(folder string) bool {
 			}
 		}
 		sum.answered, sum.failed, sum.unknown = sum.answered+h.answered, sum.failed+h.failed, sum.unknown+h.unknown
-		if h.longest > sum.longest {
-			sum.longest = h.longest
-		}
+		sum.longest = max(sum.longest, h.longest)
 	}
 	fmt.Printf("%s: calls answered %d, failed %d, unknown %d, longest %v; histories linearizable %d, not %d, undecided %d\n",
 		p.name, sum.answered, sum.failed, sum.unknown, sum.longest.Round(time.Millisecond),
@@ -158,7 +153,7 @@ func main() {
 
 	riak := &protocol{name: "riak", keys: 1, verbs: []verb{read, read, write, remove, swapIfEqual, swapIfEqual}}
 	redis := &protocol{name: "redis", keys: 2, verbs: []verb{read, read, write, remove, swapIfEqual, increment, rename}}
-	for _, host := range strings.Split(*hosts, ",") {
+	for host := range strings.SplitSeq(*hosts, ",") {
 		riak.nodes = append(riak.nodes, newRiakClient(host, *bucketType))
 		redis.nodes = append(redis.nodes, newRedisClient(host))
 	}

@@ -36,20 +36,20 @@ func main() {
 	_, err := client.CreateTable(ctx, &dynamodb.CreateTableInput{
 		TableName:            table,
 		BillingMode:          types.BillingModePayPerRequest,
-		KeySchema:            []types.KeySchemaElement{{AttributeName: aws.String("id"), KeyType: types.KeyTypeHash}},
-		AttributeDefinitions: []types.AttributeDefinition{{AttributeName: aws.String("id"), AttributeType: "S"}},
+		KeySchema:            []types.KeySchemaElement{{AttributeName: new("id"), KeyType: types.KeyTypeHash}},
+		AttributeDefinitions: []types.AttributeDefinition{{AttributeName: new("id"), AttributeType: "S"}},
 	})
 	report("table", err == nil, err)
 
-	create := &dynamodb.PutItemInput{TableName: table, Item: written, ConditionExpression: aws.String("attribute_not_exists(id)")}
+	create := &dynamodb.PutItemInput{TableName: table, Item: written, ConditionExpression: new("attribute_not_exists(id)")}
 	_, err = client.PutItem(ctx, create)
 	report("item", err == nil, err)
 
-	var refusal *types.ConditionalCheckFailedException
 	_, err = client.PutItem(ctx, create)
-	report("condition", errors.As(err, &refusal), err)
+	_, refused := errors.AsType[*types.ConditionalCheckFailedException](err)
+	report("condition", refused, err)
 
 	page, err := client.Query(ctx, &dynamodb.QueryInput{
-		TableName: table, KeyConditionExpression: aws.String("id = :i"), ExpressionAttributeValues: item{":i": written["id"]}})
+		TableName: table, KeyConditionExpression: new("id = :i"), ExpressionAttributeValues: item{":i": written["id"]}})
 	report("query", err == nil && reflect.DeepEqual(page.Items, []item{written}), err)
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
-	"sort"
+	"slices"
 	"strings"
 	"time"
 
@@ -82,7 +82,7 @@ func main() {
 		for all := client.Scan(ctx, 0, key("key-*"), 0).Iterator(); all.Next(ctx); {
 			names = append(names, all.Val())
 		}
-		sort.Strings(names)
+		slices.Sort(names)
 		equal(names, []string{key("key-1"), key("key-2")})
 	})
 	run("hash", func() {
