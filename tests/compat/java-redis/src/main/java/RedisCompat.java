@@ -7,13 +7,14 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.RedisTemplate;
 import org.springframework.data.redis.serializer.RedisSerializer;
 import org.springframework.session.Session;
 import org.springframework.session.SessionRepository;
 import org.springframework.session.data.redis.RedisSessionRepository;
-import redis.clients.jedis.JedisPooled;
+import redis.clients.jedis.RedisClient;
 
 /**
  * Clients and frameworks of Redis: RedisCompat jedis|spring-cache|spring-session HOST PORT PREFIX. Spring uses lettuce.
@@ -30,7 +31,7 @@ public final class RedisCompat {
   }
 
   private static Map<String, Callable<Void>> jedis(String host, int port, String prefix) {
-    JedisPooled client = new JedisPooled(host, port);
+    RedisClient client = RedisClient.create(host, port);
     Map<String, Callable<Void>> steps = new LinkedHashMap<>();
     steps.put(
         "value",
@@ -76,8 +77,10 @@ public final class RedisCompat {
   }
 
   private static Map<String, Callable<Void>> cache(String host, int port, String prefix) {
+    // By default, put and evict return before the reply, so a get can overtake them.
+    var writer = RedisCacheWriter.create(spring(host, port), options -> options.immediateWrites());
     RedisCacheManager manager =
-        RedisCacheManager.builder(spring(host, port))
+        RedisCacheManager.builder(writer)
             .cacheDefaults(RedisCacheConfiguration.defaultCacheConfig().entryTtl(Duration.ofSeconds(5)))
             .build();
     manager.afterPropertiesSet();

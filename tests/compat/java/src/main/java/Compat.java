@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.stream.Collectors;
 
 /**
  * Maven com.basho.riak:riak-client, over Protocol Buffers: put, get, make siblings, resolve them,
@@ -58,7 +57,7 @@ public final class Compat {
         fetch(key).getValues(RiakObject.class).stream()
             .map(object -> object.getValue().toString())
             .sorted()
-            .collect(Collectors.toList());
+            .toList();
     if (!values.equals(List.of(wanted))) {
       throw new IllegalStateException(values.toString());
     }
