@@ -34,7 +34,7 @@ fn expect_values(found: &FetchObjectResp, wanted: &[&str]) -> Result<(), String>
     if values == wanted {
         Ok(())
     } else {
-        Err(format!("{:?}", values))
+        Err(format!("{values:?}"))
     }
 }
 
@@ -42,12 +42,12 @@ fn expect_name(names: Vec<Vec<u8>>, wanted: &str) -> Result<(), String> {
     if names.iter().any(|name| name == wanted.as_bytes()) {
         Ok(())
     } else {
-        Err(format!("no {} in {:?}", wanted, names))
+        Err(format!("no {wanted} in {names:?}"))
     }
 }
 
 fn text(error: RiakErr) -> String {
-    format!("{:?}", error)
+    format!("{error:?}")
 }
 
 fn step(client: &mut Client, name: &str, plain: &str, conflict: &str) -> Result<(), String> {
@@ -83,14 +83,14 @@ fn step(client: &mut Client, name: &str, plain: &str, conflict: &str) -> Result<
 fn main() {
     let arguments: Vec<String> = std::env::args().collect();
     let (host, port, prefix) = (&arguments[1], &arguments[2], &arguments[3]);
-    let mut client = Client::new(format!("{}:{}", host, port).as_str()).expect("connect");
-    let plain = format!("{}-plain", prefix);
-    let conflict = format!("{}-conflict", prefix);
-    for name in &["put", "get", "siblings", "resolve", "delete", "list"] {
+    let mut client = Client::new(format!("{host}:{port}").as_str()).expect("connect");
+    let plain = format!("{prefix}-plain");
+    let conflict = format!("{prefix}-conflict");
+    for name in ["put", "get", "siblings", "resolve", "delete", "list"] {
         match step(&mut client, name, &plain, &conflict) {
-            Ok(()) => println!("{} ok", name),
+            Ok(()) => println!("{name} ok"),
             Err(why) => {
-                println!("{} FAIL {}", name, why);
+                println!("{name} FAIL {why}");
                 std::process::exit(1);
             }
         }
