@@ -20,7 +20,7 @@ async function nodeRedis() {
       equal(await client.del(`${prefix}-a`), 1);
     },
     async expiry() {
-      await client.set(`${prefix}-a`, 'soon gone', { PX: 200 });
+      await client.set(`${prefix}-a`, 'soon gone', { expiration: { type: 'PX', value: 200 } });
       await sleep(300);
       equal(await client.get(`${prefix}-a`), null);
     },
@@ -28,13 +28,12 @@ async function nodeRedis() {
       equal(await client.incrBy(`${prefix}-n`, 5), 5);
     },
     async multi() {
-      equal(await client.multi().incr(`${prefix}-m`).expire(`${prefix}-m`, 60).exec(), [1, true]);
+      equal(await client.multi().incr(`${prefix}-m`).expire(`${prefix}-m`, 60).exec(), [1, 1]);
     },
     async keys() {
       await client.mSet([[`${prefix}-key-1`, 'x'], [`${prefix}-key-2`, 'y']]);
-      const names = [];
-      for await (const name of client.scanIterator({ MATCH: `${prefix}-key-*` })) names.push(name);
-      equal(names.sort(), [`${prefix}-key-1`, `${prefix}-key-2`]);
+      const pages = await Array.fromAsync(client.scanIterator({ MATCH: `${prefix}-key-*` }));
+      equal(pages.flat().sort(), [`${prefix}-key-1`, `${prefix}-key-2`]);
     },
     async hash() {
       await client.hSet(`${prefix}-h`, { name: 'ann', visits: 1 });
