@@ -1,4 +1,4 @@
-"""PyPI openriak, over HTTP; needs Python 3.12 or newer."""
+"""PyPI openriak, over HTTP."""
 
 import asyncio
 import sys

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 
 import redis
+from redis.cluster import LoadBalancingStrategy
 from steps import expect
 
 host, port, prefix = sys.argv[1:]
@@ -25,7 +26,7 @@ def everywhere(_: str) -> None:
     expect(client.cluster_keyslot(KEYS[0]) == client.keyslot(KEYS[0]), "the slot")
     expect(len(client.cluster_shards()) == len(client.cluster_nodes()), "a shard for each node")
     node = client.get_node_from_key(KEYS[0])
-    with redis.RedisCluster(host=node.host, port=node.port, read_from_replicas=True) as reader:
+    with redis.RedisCluster(host=node.host, port=node.port, load_balancing_strategy=LoadBalancingStrategy.ROUND_ROBIN) as reader:
         expect(all(reader.get(key) for key in KEYS), "reads at replicas")
 
 

@@ -9,16 +9,15 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 
 from harness.nodes import HTTP_PORT, PB_PORT, REDIS_PORT
 
-COMPAT = pathlib.Path(__file__).resolve().parents[2] / "compat"
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+COMPAT = ROOT / "tests" / "compat"
 PYTHON = COMPAT / "python"
 CONSTRAINTS = PYTHON / "constraints.txt"
-DEBIAN_ROOT = COMPAT.parent / "lib" / "debian_root"
 
 
 class NotInstalled(Exception):
@@ -35,7 +34,7 @@ def shell(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> None
 def once(cache: pathlib.Path, name: str, inputs: list[pathlib.Path], make: Callable[[pathlib.Path], None]) -> pathlib.Path:
     """A folder of the cache named by the content it is made from, made if it is missing."""
     digest = hashlib.sha256()
-    for path in [pathlib.Path(__file__), CONSTRAINTS, *inputs]:
+    for path in [pathlib.Path(__file__), CONSTRAINTS, ROOT / ".python-version", *inputs]:
         digest.update(path.read_bytes())
     folder = cache / f"compat-{name}-{digest.hexdigest()[:16]}"
     if not (folder / "complete").exists():
@@ -46,84 +45,54 @@ def once(cache: pathlib.Path, name: str, inputs: list[pathlib.Path], make: Calla
     return folder
 
 
+def require(*tools: str) -> None:
+    """Throws NotInstalled unless PATH has these tools in the versions that ./packages names."""
+    shell(ROOT / "packages", "require", *tools)
+
+
 def pip_install(folder: pathlib.Path, *arguments: str) -> None:
+    """Installs into `folder`/venv, which the first call makes. CONSTRAINTS has the versions."""
+    if not (folder / "venv").exists():
+        require("python3")
+        shell("python3", "-m", "venv", folder / "venv")
     shell(folder / "venv" / "bin" / "pip", "install", "--quiet", "--constraint", CONSTRAINTS, *arguments)
 
 
 def make_riak_venv(folder: pathlib.Path) -> None:
-    shell(sys.executable, "-m", "venv", folder / "venv")
-    # riak 2.7.0 is built the old way, which newer setuptools no longer know.
-    pip_install(folder, "setuptools<70", "wheel")
-    pip_install(folder, "--no-build-isolation", "riak==2.7.0")
-
-
-def newer_python() -> str | None:
-    """A Python of at least 3.12 on this machine; a command may be there and not work."""
-    for command in [*(f"python3.{minor}" for minor in range(16, 11, -1)), "python3"]:
-        probe = "import sys, venv; sys.exit(sys.version_info < (3, 12))"
-        if shutil.which(command) and subprocess.run([command, "-c", probe], capture_output=True).returncode == 0:
-            return command
-    return None
+    # riak 2.7.0 imports distutils and cgi, which Python no longer has.
+    pip_install(folder, "setuptools", "wheel", "legacy-cgi")
+    pip_install(folder, "--no-build-isolation", "riak")
 
 
 def make_openriak_venv(folder: pathlib.Path) -> None:
-    if python := newer_python():
-        shell(python, "-m", "venv", folder / "venv")
-        pip_install(folder, "openriak==0.1.4")
-        return
-    root = folder / "root"
-    shell(DEBIAN_ROOT, "13", root)
-    share_way_to_pypi(root)
-    shell("chroot", root, "apt-get", "update", "--quiet")
-    shell("chroot", root, "apt-get", "install", "--yes", "--no-install-recommends", "python3-venv")
-    shell("chroot", root, "python3", "-m", "venv", "/venv")
-    shutil.copy(CONSTRAINTS, root)
-    shell("chroot", root, "/venv/bin/pip", "install", "--quiet", "--constraint", f"/{CONSTRAINTS.name}", "openriak==0.1.4")
-    (root / "driver").mkdir()
-
-
-def share_way_to_pypi(root: pathlib.Path) -> None:
-    """pip in the root reaches packages as this machine's does: same settings, same authorities."""
-    for config in (pathlib.Path("/etc/pip.conf"), pathlib.Path.home() / ".config" / "pip" / "pip.conf"):
-        if config.exists():
-            shutil.copy(config, root / "etc" / "pip.conf")
-    authorities = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
-    if authorities.exists():
-        shutil.copy(authorities, root / "etc" / "ssl" / "certs" / authorities.name)
-
-
-def openriak_command(folder: pathlib.Path) -> list[str | pathlib.Path]:
-    root = folder / "root"
-    if not root.exists():
-        return [folder / "venv" / "bin" / "python", PYTHON / "openriak_client.py"]
-    for script in ("openriak_client.py", "steps.py"):
-        shutil.copy(PYTHON / script, root / "driver" / script)
-    return ["chroot", root, "/venv/bin/python", "/driver/openriak_client.py"]
+    pip_install(folder, "openriak")
 
 
 def make_node_modules(folder: pathlib.Path, inputs: list[pathlib.Path]) -> None:
+    require("node")
     for path in inputs:
         shutil.copy(path, folder / path.name)
     shell("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--silent", cwd=folder)
 
 
 def make_redis_venv(folder: pathlib.Path) -> None:
-    shell(sys.executable, "-m", "venv", folder / "venv")
-    packages = ("redis==5.2.1", "django==4.2.17", "flask-caching==2.3.0", "limits==4.2")
-    pip_install(folder, *packages)
+    pip_install(folder, "redis", "django", "flask-caching", "limits")
 
 
 def make_java(folder: pathlib.Path, sources: str = "java") -> None:
+    require("java", "mvn")
     shutil.copytree(COMPAT / sources, folder, dirs_exist_ok=True)
     shell("mvn", "-q", "-B", "package", cwd=folder)
 
 
 def make_rust(folder: pathlib.Path) -> None:
+    require("cargo")
     shutil.copytree(COMPAT / "rust", folder, dirs_exist_ok=True)
     shell("cargo", "build", "--locked", "--quiet", cwd=folder)
 
 
 def make_go(folder: pathlib.Path, sources: str = "go-redis") -> None:
+    require("go")
     shutil.copytree(COMPAT / sources, folder, dirs_exist_ok=True)
     modules = folder.parent / "go"
     shell("env", f"GOMODCACHE={modules}/mod", f"GOCACHE={modules}/build", "GOFLAGS=-modcacherw", "CGO_ENABLED=0",
@@ -220,8 +189,8 @@ RUST_INPUTS = [COMPAT / "rust" / "Cargo.toml", COMPAT / "rust" / "Cargo.lock", C
 CLIENTS = [
     Client("PyPI riak 2.7.0, HTTP", "riak", [], make_riak_venv, riak_python("http"), WITH_DATA_TYPES),
     Client("PyPI riak 2.7.0, PB", "riak", [], make_riak_venv, riak_python("pbc"), WITH_DATA_TYPES),
-    Client("PyPI openriak 0.1.4, HTTP", "openriak", [DEBIAN_ROOT], make_openriak_venv,
-           lambda folder, host, prefix: [*openriak_command(folder), host, str(HTTP_PORT), prefix]),
+    Client("PyPI openriak 0.1.4, HTTP", "openriak", [], make_openriak_venv,
+           lambda folder, host, prefix: [folder / "venv" / "bin" / "python", PYTHON / "openriak_client.py", host, str(HTTP_PORT), prefix]),
     Client("npm basho-riak-client 2.4.0, PB", "node", NODE_INPUTS,
            lambda folder: make_node_modules(folder, NODE_INPUTS), node_script("basho.js"),
            WITH_DATA_TYPES),
@@ -245,7 +214,7 @@ CLIENTS = [
     redis_java("jedis", "value", "count", "multi", "hash"),
     redis_java("spring-cache", "value"),
     redis_java("spring-session", "hash"),
-    Client("Go go-redis 9.7.3, Redis", "redis-go", GO_INPUTS, make_go,
+    Client("Go go-redis, Redis", "redis-go", GO_INPUTS, make_go,
            lambda folder, host, prefix: [folder / "client", host, str(REDIS_PORT), prefix], REDIS),
 ]
 

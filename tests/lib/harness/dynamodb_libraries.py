@@ -7,7 +7,7 @@ import pathlib
 import sys
 from collections.abc import Callable
 
-from harness.clients import COMPAT, PYTHON, Client, install_all, make_go, make_java, make_node_modules, pip_install, shell
+from harness.clients import COMPAT, PYTHON, Client, install_all, make_go, make_java, make_node_modules, pip_install
 from harness.dynamodb_client import DYNAMODB_PORT, Json, TableClient
 from harness.nodes import Cluster
 
@@ -58,7 +58,6 @@ def library(name: str, folder: str, inputs: list[pathlib.Path], make: Callable[[
 
 
 def make_venv(folder: pathlib.Path) -> None:
-    shell(sys.executable, "-m", "venv", folder / "venv")
     pip_install(folder, "--no-compile", "boto3", "pynamodb", "celery", "aws-lambda-powertools")
 
 

@@ -8,10 +8,9 @@ import fcntl
 import os
 import pathlib
 import subprocess
-import sys
 from collections.abc import Iterator
 
-from harness.clients import PYTHON, once, pip_install, shell
+from harness.clients import PYTHON, once, pip_install
 
 
 @dataclasses.dataclass
@@ -24,8 +23,7 @@ class S3Service:
 
 
 def make_venv(folder: pathlib.Path) -> None:
-    shell(sys.executable, "-m", "venv", folder / "venv")
-    pip_install(folder, "moto[server]==5.2.5")
+    pip_install(folder, "moto[server]")
 
 
 def install() -> pathlib.Path:
