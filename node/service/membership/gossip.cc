@@ -295,8 +295,8 @@ void Gossip::HandleGossip(NodeId from, const peer::Gossip& gossip, const Respond
   if (member && gossip.second()) AddNewer(gossip, reply->mutable_members());
   // Only members receive the topology, because it holds secrets.
   if (member && context_->topology && version < ours) reply->set_topology(EncodeTopology(*context_->topology));
-  // A volume that has gone back does not know the members that have joined since.
-  reply->set_want_topology((member || theirs == context_->cluster()) && version > ours);
+  const bool may_be_member = theirs == context_->cluster() && context_->MayLackMembers();
+  reply->set_want_topology((member || may_be_member) && version > ours);
   if (gossiped_ != nullptr && member) {
     reply->set_properties_hash(ToBytes(gossiped_->hash()));
     if (gossip.properties_hash() != reply->properties_hash()) reply->set_properties(gossiped_->Encode());

@@ -50,7 +50,8 @@ void Membership::OnRequest(NodeId from, const peer::Request& request, Responder 
     return refuse(Errc::kWrongCluster, "removed",
                   "node " + ToString(from) + " was removed from the cluster: empty its volume before it starts again");
   }
-  if (request.has_ping_request() && !context_.IsMember(from)) {
+  const bool members_only = request.has_ping_request() || (request.has_offer_topology() && !context_.MayLackMembers());
+  if (members_only && !context_.IsMember(from)) {
     return refuse(Errc::kWrongCluster, "stranger", "node " + ToString(from) + " is not a member of the cluster");
   }
   switch (request.kind_case()) {

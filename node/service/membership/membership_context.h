@@ -60,6 +60,8 @@ class MembershipContext {
   const std::vector<NodeId>& up_peers() const { return up_peers_; }
   // Some member of the topology is down.
   bool misses_member() const { return misses_member_; }
+  // This node reaches no member that it knows. Its volume may have gone back to before the present members joined.
+  bool MayLackMembers() const { return up_peers_.empty(); }
 
   NodeId self_id() const { return table.self().id; }
   ClusterId cluster() const { return topology ? topology->cluster : ClusterId{}; }

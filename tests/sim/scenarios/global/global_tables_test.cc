@@ -139,7 +139,8 @@ TEST(GlobalTables, AcceptedLossMakesTheFirstReplicaStaleWithoutAnotherSite) {
     group.at = site.FindNode(home).value();
     site.node(site.FindNode(lost).value()).Crash();
     group.world.RunFor(20s);
-    Must(group.Change("a", ReplaceMember{lost, {.id = site.IdOf(3), .name = "spare"}}));
+    Must(group.Change("a", ReplaceMember{lost, {.id = site.IdOf(3), .name = "spare", .zone = ""}}));
+    group.world.RunFor(5s);
     Must(group.Change("a", AcceptLoss{{topology->cluster, {lost}, "ada", 0}, {0, 1, 2, 3, 4, 5, 6, 7}}));
     group.world.RunFor(1min);
     EXPECT_EQ(group.TagOf("a", key).find("is stale") != std::string::npos, bug == kNoBug) << group.TagOf("a", key);

@@ -23,7 +23,14 @@ class Race : public TestCluster {
     return std::ranges::count_if(answers, [](const auto& answer) { return answer->value().has_value(); });
   }
   Answer<Result<PutReply>> BeginPut(size_t at, const PutCondition& condition) {
-    return Begin(Put(at, {key_, {"of " + std::to_string(at)}, {}, condition, {}}, kRaceLimit));
+    return Begin(Put(at, PutIf(condition, "of " + std::to_string(at)), kRaceLimit));
+  }
+  PutRequest PutIf(const PutCondition& condition, const std::string& value) const {
+    PutRequest put;
+    put.key = key_;
+    put.content.value = value;
+    put.condition = condition;
+    return put;
   }
   GetReply Found() { return Must(Get(0, key_)); }
   const ObjectKey& key() const { return key_; }
@@ -83,7 +90,7 @@ TEST(Conditions, FirstOwnerSeesWhatWasWrittenWhileItWasDown) {
   race.Crash({walk[3]});  // It has the hint.
   race.node(walk[0]).Start();
   ASSERT_TRUE(race.AwaitState({walk[0]}, "normal"));
-  const Result<PutReply> second = race.Put(walk[0], {race.key(), {"second"}, {}, {Kind::kAbsent, {}}, {}});
+  const Result<PutReply> second = race.Put(walk[0], race.PutIf({Kind::kAbsent, {}}, "second"));
   EXPECT_EQ(second.error().code, Errc::kConflict);
 }
 
@@ -92,8 +99,8 @@ TEST(Conditions, OwnerThatIsCutFromTheOthersHasNoWinner) {
   const std::vector<size_t> walk = race.WalkOf(race.key());
   race.CutOff({walk[0], walk[3]});
   race.RunFor(std::chrono::seconds(20));
-  EXPECT_FALSE(race.Put(walk[0], {race.key(), {"one"}, {}, {Kind::kAbsent, {}}, {}}));
-  Must(race.Put(walk[1], {race.key(), {"two"}, {}, {Kind::kAbsent, {}}, {}}));
+  EXPECT_FALSE(race.Put(walk[0], race.PutIf({Kind::kAbsent, {}}, "one")));
+  Must(race.Put(walk[1], race.PutIf({Kind::kAbsent, {}}, "two")));
   race.network().HealAll();
   ASSERT_TRUE(race.AwaitDelivered());
   EXPECT_THAT(race.Read(0, race.key()), ElementsAre("two"));

@@ -8,6 +8,19 @@ using ::testing::ElementsAre;
 
 const ObjectKey kCart{"default", "carts", "ann"};
 
+WriteOptions ByOne() {
+  WriteOptions options = WithW(QuorumValue::One());
+  options.dw = options.w;
+  return options;
+}
+
+PutRequest OverwriteWith(const std::string& value) {
+  PutRequest put;
+  put.key = kCart;
+  put.content.value = value;
+  return put;
+}
+
 TEST(DefaultType, KeepsBothWritesThatFollowOneRead) {
   TestCluster cluster;
   Must(cluster.Put(0, kCart, "milk"));
@@ -49,7 +62,7 @@ TEST(DefaultType, OverwriteReplacesAnEarlierValueThatItsCoordinatorLacks) {
   cluster.CutOff({2});
   Must(cluster.Replace(0, kCart, "milk"));
   cluster.RunFor(std::chrono::seconds(1));
-  Must(cluster.Put(2, kCart, "eggs", {}, {.w = QuorumValue::One(), .dw = QuorumValue::One()}));
+  Must(cluster.Put(2, kCart, "eggs", {}, ByOne()));
   cluster.network().HealAll();
   ASSERT_TRUE(cluster.AwaitDelivered());
   EXPECT_THAT(cluster.Read(1, kCart, WithR(QuorumValue::All())), ElementsAre("eggs"));
@@ -61,7 +74,7 @@ TEST(DefaultType, LaterWriteWithAContextStaysBesideAnOverwriteThatItHasNotSeen) 
   cluster.CutOff({2});
   Must(cluster.Put(0, kCart, "bread"));
   cluster.RunFor(std::chrono::seconds(1));
-  Must(cluster.Put(2, kCart, "eggs", context, {.w = QuorumValue::One(), .dw = QuorumValue::One()}));
+  Must(cluster.Put(2, kCart, "eggs", context, ByOne()));
   cluster.network().HealAll();
   ASSERT_TRUE(cluster.AwaitDelivered());
   EXPECT_THAT(cluster.Read(1, kCart, WithR(QuorumValue::All())), ElementsAre("bread", "eggs"));
@@ -75,8 +88,7 @@ TEST(DefaultType, ClientsThatOnlyOverwriteAndDeleteSeeNoSiblings) {
   for (int step = 0; step < 200; ++step) {
     if (step % 20 == 0) cluster.CutOff({rng.Below(5)});
     if (step % 20 == 10) cluster.network().HealAll();
-    const auto put =
-        cluster.Begin(cluster.Put(rng.Below(5), {kCart, {std::to_string(step)}, {}, {}, {}}, Duration(1'000'000)));
+    const auto put = cluster.Begin(cluster.Put(rng.Below(5), OverwriteWith(std::to_string(step)), Duration(1'000'000)));
     const auto erase = cluster.Begin(cluster.Delete(rng.Below(5), {kCart, {}, {}, {}}, Duration(1'000'000)));
     ASSERT_TRUE(cluster.RunUntil([&] { return put->has_value() && erase->has_value(); }));
     const Result<GetReply> read = cluster.Get(rng.Below(5), kCart);
@@ -89,9 +101,7 @@ TEST(DefaultType, ClientsThatOverwriteAnyExistingValueSeeNoSiblings) {
   Must(cluster.Put(0, kCart, "first"));
   std::vector<Answer<Result<PutReply>>> answers;
   for (size_t client = 0; client < 12; ++client) {
-    PutRequest put;
-    put.key = kCart;
-    put.content.value = std::to_string(client);
+    PutRequest put = OverwriteWith(std::to_string(client));
     put.condition = {PutCondition::Kind::kMatchesTag, "*"};
     answers.push_back(cluster.Begin(cluster.Put(client % 3, std::move(put), std::chrono::seconds(10))));
   }
@@ -113,9 +123,12 @@ TEST(DefaultType, LastWriteWinsOnceAllowMultIsSetToFalse) {
     Must(cluster.Put(0, kCart, "eggs", context));
     return cluster.Read(1, kCart);
   };
-  set({.allow_mult = false});
+  BucketPropertiesChange without_siblings, reset;
+  without_siblings.allow_mult = false;
+  reset.reset = true;
+  set(without_siblings);
   EXPECT_THAT(after_two_writes(), ElementsAre("eggs"));
-  set({.reset = true});
+  set(reset);
   EXPECT_THAT(after_two_writes(), ElementsAre("bread", "eggs"));
 }
 

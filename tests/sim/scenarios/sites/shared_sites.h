@@ -148,11 +148,18 @@ class SharedSites : public SiteGroup {
   peer::Request last_batch_;
 };
 
+// Whether a bug shows can depend on the order of events, so further seeds are tried until it does.
 inline void SitesHoldOnlyWithout(std::string_view bug, SharedSites::Setup setup, bool (*holds)(SharedSites&)) {
-  for (const std::string_view planted : {kNoBug, bug}) {
+  constexpr uint64_t kSeeds = 5;
+  const auto holds_with = [&](std::string_view planted) {
     SharedSites group(planted, setup);
-    EXPECT_EQ(holds(group), planted == kNoBug) << "planted: " << planted;
+    return holds(group);
+  };
+  for (const uint64_t end = setup.seed + kSeeds; setup.seed < end; ++setup.seed) {
+    EXPECT_TRUE(holds_with(kNoBug)) << "seed " << setup.seed;
+    if (!holds_with(bug)) return;
   }
+  ADD_FAILURE() << "no seed shows the planted bug " << bug;
 }
 
 }  // namespace dynamo::sim

@@ -45,6 +45,7 @@ class CountedTable : public OrdersCluster {
     SimClusterConfig config = ConsistentCluster::Config(/*members=*/3);
     config.partitions = 64;
     config.disk.memory_misses = 0;
+    config.service.membership.volume_mark_interval = std::chrono::hours(1);  // Marks follow the time, not the writes.
     return config;
   }
 

@@ -250,6 +250,7 @@ TEST(Tables, SizeIsCountedOnceTheTableIsAMinuteOld) {
 SimClusterConfig WithManyPartitions() {
   SimClusterConfig config = ConsistentCluster::Config(3);
   config.partitions = 256;
+  config.service.membership.volume_mark_interval = 1h;  // The tests count messages.
   return config;
 }
 
