@@ -1,7 +1,7 @@
 // Nothing is built of them: they hold the definitions of the objects that the project makes for others.
 module dynamo/tests/kubernetes/definitions
 
-go 1.19
+go 1.27.0
 
 require (
 	github.com/cert-manager/cert-manager v1.21.2

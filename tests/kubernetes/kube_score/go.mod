@@ -1,6 +1,6 @@
 module dynamo/tests/kubernetes/kube_score
 
-go 1.24.0
+go 1.27.0
 
 tool github.com/zegl/kube-score/cmd/kube-score
 

@@ -1,6 +1,6 @@
 module dynamo/tests/kubernetes/tools
 
-go 1.24.0
+go 1.27.0
 
 tool (
 	dynamo/tests/kubernetes/tools/coredns
