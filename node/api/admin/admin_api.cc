@@ -629,7 +629,7 @@ Async<Status> AdminApi::AcceptVolumes(admin::Operation* operation, std::string b
   if (Status sound = CheckLoss(*topology, *loss); !sound) co_return sound;
   // This node comes last, because it starts again.
   const NodeId self = handler_->Identity().node;
-  std::ranges::stable_partition(loss->nodes, [self](NodeId member) { return member != self; });
+  std::ranges::partition(loss->nodes, [self](NodeId member) { return member != self; });
   for (const NodeId member : loss->nodes) {
     const Status accepted = co_await handler_->AcceptVolumeOf(member);
     if (!accepted) co_return accepted;

@@ -109,8 +109,9 @@ class AdminApi {
   BackupHandler* const backups_;
   const Sources sources_;
   // The metrics and a compressed file of the console take up to 2 ms each, and need no credentials.
-  // A request that waits keeps its connection's slot, and the health checks need some. A browser sends six at once.
-  Pacer open_pages_{std::chrono::milliseconds(10), /*waiting_max=*/8};
+  // A request that waits keeps its connection's slot, and the health checks need some: the smallest node has 64.
+  // Through a proxy, a browser asks for all files of the console at once.
+  Pacer open_pages_{std::chrono::milliseconds(10), /*waiting_max=*/32};
   bool stopping_ = false;
   std::deque<admin::Operation> operations_;  // The last kOperationsMax operations, oldest first.
   static constexpr size_t kOperationsMax = 100;

@@ -86,7 +86,7 @@ TEST(Conditions, FirstOwnerSeesWhatWasWrittenWhileItWasDown) {
   Race race(kNoBug, "default", 1);
   const std::vector<size_t> walk = race.WalkOf(race.key());
   race.Crash({walk[0]});
-  Must(race.Put(walk[1], {race.key(), {"first"}, {}, {Kind::kAbsent, {}}, {}}));
+  Must(race.Put(walk[1], race.PutIf({Kind::kAbsent, {}}, "first")));
   race.Crash({walk[3]});  // It has the hint.
   race.node(walk[0]).Start();
   ASSERT_TRUE(race.AwaitState({walk[0]}, "normal"));
