@@ -35,6 +35,13 @@ def put(cluster: Cluster, value: str) -> None:
     wait_until(lambda: ask(cluster, cluster.nodes[0], "put", "default/b/k", value, "--w", "all") is not None, minutes=1)
 
 
+def go_back(node: Node, older: str) -> None:
+    node.kill()
+    shutil.rmtree(node.data_directory)
+    shutil.copytree(older, node.data_directory)
+    node.start()
+
+
 class LostWrites(unittest.TestCase):
     def test_an_older_copy_of_the_directory_is_rebuilt(self) -> None:
         with Cluster(BINARIES, ADDRESSES, partitions=8) as cluster:
@@ -45,15 +52,31 @@ class LostWrites(unittest.TestCase):
             cluster.restart([second])
             put(cluster, "new")
             cluster.restart([second])
-            second.kill()
-            shutil.rmtree(second.data_directory)
-            shutil.move(older, second.data_directory)
-            second.start()
+            go_back(second, older)
             wait_until(lambda: len(member_ids(cluster) & before) == 2 and second.is_ready(), minutes=1)
             first.kill()
             third.kill()
             wait_until(lambda: ask(cluster, second, "get", "default/b/k", "--r", "1") is not None, minutes=1)
             self.assertIn("new", ask(cluster, second, "get", "default/b/k", "--r", "1") or "")
+
+    def test_a_copy_from_when_the_node_was_alone_is_rebuilt_once_and_then_refused(self) -> None:
+        with Cluster(BINARIES, ADDRESSES[:1], partitions=8) as cluster:
+            (first,) = cluster.nodes
+            (alone,) = member_ids(cluster)
+            first.kill(signal.SIGTERM)
+            older = shutil.copytree(first.data_directory, f"{first.data_directory}.older")
+            cluster.restart([first])
+            for address in ADDRESSES[1:]:
+                cluster.administer("cluster", "join", cluster.add_node(address).name, "--wait")
+            put(cluster, "new")
+
+            go_back(first, older)
+            wait_until(lambda: first.is_ready() and alone not in member_ids(cluster), minutes=1)
+            self.assertIn("new", ask(cluster, first, "get", "default/b/k") or "")
+
+            go_back(first, older)
+            wait_until(lambda: "removed" in cluster.ctl("status", "--admin", f"{first.address}:{ADMIN_PORT}").stdout, minutes=1)
+            self.assertFalse(first.is_ready())
 
     def test_the_only_node_goes_on_with_a_damaged_log_once_that_is_accepted(self) -> None:
         with Cluster(BINARIES, ADDRESSES[:1], partitions=8) as cluster:

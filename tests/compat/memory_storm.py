@@ -124,6 +124,7 @@ class Storm(contextlib.ExitStack):
         for cluster in (self.cluster, self._site):
             cluster.administer("type", "create", "lww", "--policy", "lww")
             cluster.administer("type", "share", "lww", "--sites", "east,west")
+        self.cluster.administer("site", "status", "--wait")
         self.cluster.administer("type", "create", "consistent", "--policy", "consistent")
         TableClient(ADDRESSES[0]).create_table(TABLE, k="S")
 

@@ -93,8 +93,8 @@ class HealthCheck {
   }
 
   Remedy ForLostWrites(const admin::Member& member) const {
-    return {fmt::format("It is rebuilt once the other owners serve and no partitions move; cancel a change that waits "
-                        "for it. If no other owner has the data, `dynamoctl cluster "
+    return {fmt::format("It is rebuilt once the other owners serve and no partitions move. If no other owner has the "
+                        "data, `dynamoctl cluster "
                         "accept-volume --cluster {} --lost {}` gives the lost writes up.",
                         cluster_->topology.cluster_id, member.name),
             "docs/operations.md#a-volume-that-has-lost-writes"};

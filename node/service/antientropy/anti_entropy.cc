@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "node/core/topology/ns_in_use.h"
-#include "node/protocol/protocol_versions.h"
+#include "node/service/antientropy/intact_owner.h"
 #include "node/service/antientropy/pull.h"
 #include "node/service/antientropy/roots.h"
 
@@ -268,13 +268,8 @@ Async<bool> AntiEntropy::RefetchRange(ReplicaRange range) {
 }
 
 Async<bool> AntiEntropy::HasIntactOwner(ReplicaRange range) {
-  peer::LossCheck check;
-  ToProto(*shard_, range, check.mutable_range());
   for (const NodeId owner : OtherOwnersOf(range)) {
-    if (!shard_->IsUp(owner)) continue;
-    if (!shard_->Supports(owner, kRelease040Version)) co_return true;
-    const Result<peer::Done> intact = co_await shard_->peers.Call<peer::Done>(owner, check, shard_->ReplicaDeadline());
-    if (intact) co_return true;
+    if (shard_->IsUp(owner) && co_await CheckIsIntact(shard_, range, owner)) co_return true;
   }
   co_return false;
 }

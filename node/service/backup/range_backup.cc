@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/core/values/encoded_value.h"
+#include "node/service/antientropy/intact_owner.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/records/key_properties.h"
 
@@ -107,7 +108,7 @@ Async<Result<peer::BackedUpTree>> RangeBackup::Run() {
 
 Async<Status> RangeBackup::CatchUp() {
   if (types_.size() != 1 || !groups_->Has(*types_.begin())) {
-    result_.set_compared(co_await anti_entropy_->CompareWithOwners(range_));
+    co_await CompareWithOwners();
     co_return Status{};
   }
   const consistent::GroupId group{*types_.begin(), range_.partition};
@@ -117,6 +118,21 @@ Async<Status> RangeBackup::CatchUp() {
   result_.set_consistent_type(group.type);
   result_.set_compared(result_.owners() / 2);
   co_return Status{};
+}
+
+// The copy of an owner that has dropped damaged tables is fetched, but does not count.
+Async<> RangeBackup::CompareWithOwners() {
+  uint32_t intact = shard_->lost_objects.MayBeIn(range_.partition) ? 0 : 1;
+  for (const NodeId owner : shard_->OwnersOf(range_.partition, range_.n_val)) {
+    if (owner == shard_->self || !shard_->IsUp(owner)) continue;
+    const Status is_intact = co_await CheckIsIntact(shard_, range_, owner);
+    if (co_await anti_entropy_->FetchAllOf(range_, owner) && is_intact) ++intact;
+  }
+  if (intact == 0) {
+    result_.set_unreadable(1);
+  } else {
+    result_.set_compared(intact - 1);
+  }
 }
 
 Async<Status> RangeBackup::WriteObjects() {

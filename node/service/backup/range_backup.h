@@ -40,6 +40,7 @@ class RangeBackup {
   Async<Status> EndPart();
   // Makes sure that the scans of WriteObjects find all acknowledged writes.
   Async<Status> CatchUp();
+  Async<> CompareWithOwners();
   Async<Status> WriteObjects();
   Async<Status> Add(KeyValue stored);
   // The backup goes on without the object.

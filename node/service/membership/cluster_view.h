@@ -29,6 +29,7 @@ struct ClusterView {
   // Nodes that are down only because their acks are late, each with the time until which it may be just busy.
   std::map<NodeId, TimePoint> late;
   std::set<NodeId> refuse_writes;   // Other nodes that accept no writes. They may still serve reads.
+  std::set<NodeId> rolled_back;     // Those of them whose volumes have gone back.
   std::set<NodeId> full_disks;      // Other nodes that have no space for new values.
   std::set<NodeId> had_full_disks;  // Nodes, also this one, whose disks are full or have been so lately.
   std::set<NodeId> wrong_clocks;    // Other nodes that have found their clock wrong.

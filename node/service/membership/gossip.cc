@@ -45,6 +45,16 @@ void Gossip::WithRandomMember() {
   context_->env.scope->Spawn(Exchange(member, /*introduce=*/false));
 }
 
+void Gossip::WithAddressOfDownMember() {
+  if (!context_->misses_member()) return;
+  std::vector<std::string> addresses;
+  for (const auto& [node, info] : context_->table.others()) {
+    if (context_->IsMember(node) && !context_->detector.IsUp(info)) addresses.push_back(info.peer_address);
+  }
+  if (addresses.empty()) return;
+  WithAddresses({addresses[context_->env.random->rng().Below(addresses.size())]});
+}
+
 void Gossip::WithSeveralMembers(bool introduce) {
   for (const NodeId member : DrawMembers()) context_->env.scope->Spawn(Exchange(member, introduce));
 }
@@ -297,6 +307,8 @@ void Gossip::HandleGossip(NodeId from, const peer::Gossip& gossip, const Respond
   if (member && context_->topology && version < ours) reply->set_topology(EncodeTopology(*context_->topology));
   const bool may_be_member = theirs == context_->cluster() && context_->MayLackMembers();
   reply->set_want_topology((member || may_be_member) && version > ours);
+  // If this node was removed meanwhile, it gets no offer. Its own request gets the proof.
+  if (!member && may_be_member && version > ours) WithMember(from);
   if (gossiped_ != nullptr && member) {
     reply->set_properties_hash(ToBytes(gossiped_->hash()));
     if (gossip.properties_hash() != reply->properties_hash()) reply->set_properties(gossiped_->Encode());

@@ -41,6 +41,8 @@ class Gossip {
 
   // These start exchanges without waiting for them:
   void WithRandomMember();
+  // A former member may run there, on an old copy of its volume, and take itself for the whole cluster.
+  void WithAddressOfDownMember();
   // With several members. `introduce`: send this node's own entry along.
   void WithSeveralMembers(bool introduce);
   // With several of these addresses, and introduces this node.

@@ -27,6 +27,7 @@ Async<Status> Membership::Start() {
 
 Async<Result<Duration>> Membership::GossipOnce() {
   gossip_.WithRandomMember();
+  gossip_.WithAddressOfDownMember();
   clocks_.Compare();
   if (addresses_.changed()) co_await addresses_.Store();
   co_return context_.Jittered(context_.config.gossip_interval);

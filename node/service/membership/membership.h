@@ -52,7 +52,7 @@ class Membership {
   void OnRolledBack(std::function<void()> listener) { updates_.OnRolledBack(std::move(listener)); }
 
   // Other members no longer name this node to clients, nor wait for its data.
-  void AnnounceRollback() { context_.rolled_back = true; }
+  void AnnounceRollback() { context_.is_rolled_back = true; }
 
   // Loads the stored topology, if there is one, and starts the background loops. kCorrupt, kStorage: it cannot be read.
   // kWrongCluster: this node is not a member of it, or was removed.

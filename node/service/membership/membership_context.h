@@ -30,7 +30,7 @@ class MembershipContext {
 
   const ShardEnv env;
   const MembershipConfig config;
-  bool rolled_back = false;  // Probes say that this node takes no writes, and omit the address for clients.
+  bool is_rolled_back = false;  // Probes say that this node takes no writes, and omit the address for clients.
 
   // The published view is built from these. Call Refresh after changing them.
   MemberTable table;
@@ -38,6 +38,7 @@ class MembershipContext {
   TopologyPtr topology;             // nullptr: this node has not joined a cluster.
   TopologyVersion removed_by;       // The newest topology that, according to other nodes, removed this one.
   std::set<NodeId> refuse_writes;   // Members whose storage accepts no writes.
+  std::set<NodeId> rolled_back;     // Members whose volumes have gone back.
   std::set<NodeId> full_disks;      // Members that have no space for new values.
   std::set<NodeId> had_full_disks;  // As in ClusterView.
   std::set<NodeId> wrong_clocks;    // Members that have found their clock wrong.

@@ -18,12 +18,13 @@ namespace {
 template <class Message>
 void ReportHealth(const MembershipContext& context, Message* message) {
   const ShardEnv& env = context.env;
-  message->set_refuses_writes(env.storage->refuses_writes() || context.rolled_back);
+  message->set_refuses_writes(env.storage->refuses_writes() || context.is_rolled_back);
+  message->set_rolled_back(context.is_rolled_back);
   message->set_disk_full(env.storage->disk_full());
   const Duration off = context.clocks.Off(env.clock->WallNow(), env.clock->Now());
   message->set_clock_wrong(std::chrono::abs(off) > context.config.clock_ahead_max);
   message->set_shard_table(Bytes(context.ShardTableOf(context.self_id())));
-  if (!context.rolled_back && context.config.redis_address.port != 0)
+  if (!context.is_rolled_back && context.config.redis_address.port != 0)
     message->set_redis_address(ToString(context.config.redis_address));
 }
 
@@ -52,6 +53,7 @@ void OnHealth(MembershipContext* context, NodeId from, const Message& message) {
     if (!applies && nodes.erase(from) > 0) context->env.log.Info("{} node={}", ends, ToString(from));
   };
   note(context->refuse_writes, message.refuses_writes(), "node_refuses_writes", "node_accepts_writes");
+  note(context->rolled_back, message.rolled_back(), "node_rolled_back", "node_volume_accepted");
   note(context->full_disks, message.disk_full(), "node_disk_full", "node_disk_has_space");
   note(context->wrong_clocks, message.clock_wrong(), "node_clock_wrong", "node_clock_right");
   OnRedisAddress(context, from, message.redis_address());

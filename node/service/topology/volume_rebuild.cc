@@ -106,6 +106,8 @@ Async<Status> VolumeRebuild::Replace(NodeId member, peer::ReplaceSender request)
   ReplaceMember replace{member, *old};
   replace.with.id = successor;
   TopologyChange change{"rebuild-" + ToString(successor), request.epoch(), std::move(replace)};
+  // A leaving node needs no successor. It cannot hand over what it still has, and the owners do not need that.
+  if (old->state == MemberState::kLeaving) change.what = ForgetMember{member};
   const Result<uint64_t> decided = co_await consensus_->Change(std::move(change));
   co_return decided ? Status() : Fail(decided.error());
 }

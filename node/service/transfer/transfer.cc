@@ -7,6 +7,7 @@
 
 #include "node/core/topology/disaster_recovery.h"
 #include "node/protocol/names_messages.h"
+#include "node/service/antientropy/intact_owner.h"
 #include "node/service/base/range_scan.h"
 
 namespace dynamo {
@@ -104,13 +105,25 @@ bool Transfer::IsSettled(ReplicaRange range) {
   return !groups_->HasGroupsIn(range) || receiving_[range.partition].settled.contains(range.n_val);
 }
 
+std::optional<NodeId> Transfer::OwnerLeftOut(const OwnersChange& change) const {
+  const ClusterViewPtr view = shard_->view();
+  if (view->rolled_back.empty() || change.current.size() < 2 || change.pending.size() < 2) return std::nullopt;
+  std::set<NodeId> unfit(change.current.begin(), change.current.end());
+  unfit.insert(change.pending.begin(), change.pending.end());
+  std::erase_if(unfit, [this](NodeId owner) { return shard_->TakesWrites(owner); });
+  if (unfit.size() != 1 || !view->rolled_back.contains(*unfit.begin())) return std::nullopt;
+  return *unfit.begin();
+}
+
 bool Transfer::Covers(ReplicaRange range) {
   // A node whose storage has failed cannot adopt the change, so that it never confirms it.
   const auto is_up = [this](NodeId node) { return shard_->TakesWrites(node); };
   if (!IsReceiver(range)) return true;
-  return IsSettled(range) &&
-         IsEveryLeafCovered(ChangeOf(range), shard_->self, receiving_[range.partition].compared[range.n_val], is_up,
-                            NotWaitedFor(shard_->topology(), range.partition));
+  const OwnersChange change = ChangeOf(range);
+  std::set<NodeId> not_waited_for = NotWaitedFor(shard_->topology(), range.partition);
+  if (const auto left_out = OwnerLeftOut(change)) not_waited_for.insert(*left_out);
+  return IsSettled(range) && IsEveryLeafCovered(change, shard_->self, receiving_[range.partition].compared[range.n_val],
+                                                is_up, not_waited_for);
 }
 
 // ---- Proposing changes of ownership
@@ -118,7 +131,9 @@ bool Transfer::Covers(ReplicaRange range) {
 std::set<NodeId> Transfer::OtherReceiversOf(PartitionId partition) {
   std::set<NodeId> receivers;
   for (const uint32_t n_val : NsInUse(shard_->topology())) {
-    const std::vector<NodeId> some = ReceiversOf(ChangeOf({partition, n_val}));
+    const OwnersChange change = ChangeOf({partition, n_val});
+    std::vector<NodeId> some = ReceiversOf(change);
+    if (const auto left_out = OwnerLeftOut(change)) std::erase(some, *left_out);
     receivers.insert(some.begin(), some.end());
   }
   receivers.erase(shard_->self);
@@ -319,7 +334,10 @@ Async<Result<std::set<LeafIndex>>> Transfer::ReceiveFrom(ReplicaRange range, Nod
 Async<Result<std::set<LeafIndex>>> Transfer::ReceiveChecked(ReplicaRange range, NodeId donor, Round round) {
   const Result<uint64_t> boot = co_await groups_->CheckDonor(range, donor);
   if (!boot) co_return Fail(boot.error());
+  const Status intact = co_await CheckIsIntact(shard_, range, donor);
   auto unreadable = co_await ReceiveFrom(range, donor, round);
+  // A donor that has dropped tables does not know which leaves they held.
+  for (LeafIndex leaf = 0; unreadable && !intact && leaf < kTreeLeaves; ++leaf) unreadable->insert(leaf);
   if (unreadable && co_await groups_->CheckDonor(range, donor) != boot)
     co_return Fail(Errc::kUnavailable, "the owner may have restarted during the copy");
   co_return unreadable;

@@ -69,6 +69,8 @@ class Transfer {
   // Whether this node has all the data that it needs to own the partition.
   bool IsReady(PartitionId partition);
   bool IsSettled(ReplicaRange range);
+  // The owner whose volume has gone back, if the change can do without it. It gets all data when it is rebuilt.
+  std::optional<NodeId> OwnerLeftOut(const OwnersChange& change) const;
   bool Covers(ReplicaRange range);
   std::set<NodeId> OtherReceiversOf(PartitionId partition);
   bool Leads() const;

@@ -71,8 +71,13 @@ uint32_t DisksLost(SimCluster& cluster) {
 
 QuorumValue AllWithDisks(SimCluster& cluster) {
   const uint32_t lost = DisksLost(cluster);
+  if (lost == 0) return QuorumValue::All();
+  // While an owner is missing, a node that has dropped tables cannot mend itself, and its copies do not count.
+  uint32_t unfit = lost;
+  for (size_t i = 0; i < cluster.size(); ++i)
+    unfit += cluster.node(i).started() && cluster.node(i).admin().Identity().state == "damaged" ? 1 : 0;
   const uint32_t n = cluster.config().n_val;
-  return lost == 0 ? QuorumValue::All() : QuorumValue::Number(n > lost ? n - lost : 1);
+  return QuorumValue::Number(n > unfit ? n - unfit : 1);
 }
 
 namespace {

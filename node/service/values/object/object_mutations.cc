@@ -27,13 +27,12 @@ Status CheckLimits(const ServiceConfig& config, const ObjectKey& key, const Obje
   const size_t siblings = after.siblings.size();
   if (siblings <= 1) return {};
   const bool has_more_siblings = siblings > before.siblings.size();
-  const bool grows = has_more_siblings || BytesOfValues(after) > BytesOfValues(before);
   if (has_more_siblings && siblings > config.siblings_max) {
     return Fail(Errc::kTooManySiblings,
                 fmt::format("{{too_many_siblings,{}}} read {} and write with its context to resolve them",
                             before.siblings.size(), ToString(key)));
   }
-  if (grows && bytes > config.object_bytes_max) {
+  if (bytes > config.object_bytes_max && (has_more_siblings || bytes > EncodeObject(before).size())) {
     return Fail(Errc::kTooLarge,
                 fmt::format("{} would be {} bytes with its siblings; the limit is {}{}", ToString(key), bytes,
                             config.object_bytes_max, BudgetAdvice(bytes, config.object_bytes_of_setting)));

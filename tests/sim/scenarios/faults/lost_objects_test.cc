@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/service/shard/shard.h"
+#include "tests/sim/scenarios/backup/backup_jobs.h"
 #include "tests/sim/scenarios/redis/redis_cluster.h"
 
 namespace dynamo::sim {
@@ -55,16 +56,31 @@ TEST(DroppedTables, HideNoObjectThatAnOwnerStillHas) {
   EXPECT_GT(MissedAfterDroppedTables(3, QuorumValue::Number(2), "dropped-tables-forgotten"), 0);
 }
 
+// Nodes 0 and 1 have acknowledged a key, and node 1 has dropped it. Node 0 is down.
+void LeaveOnlyTheDamagedCopy(RedisCluster* cluster) {
+  cluster->RunFor(5s);
+  cluster->Crash({2});
+  Must(cluster->Put(0, DroppedKey(0), "value"));
+  cluster->Crash({0, 1});
+  cluster->node(1).disk().Rot(ColumnFamily::kObjects, {}, {});
+  for (const size_t node : {1U, 2U}) cluster->node(node).Start();
+  cluster->RunFor(17s);
+  ASSERT_EQ(cluster->node(1).admin().Identity().state, "damaged");
+}
+
 TEST(DroppedTables, CountForNoMajorityOfAListing) {
   RedisCluster cluster(WithoutAntiEntropy(3, 0, kNoBug));
-  Must(cluster.Put(0, DroppedKey(0), "value", {}, WithW(QuorumValue::All())));
-  cluster.RunFor(5s);
-  cluster.Crash({0, 1});
-  cluster.node(1).disk().Rot(ColumnFamily::kObjects, {}, {});
-  cluster.node(1).Start();
-  cluster.RunFor(17s);
-  ASSERT_EQ(cluster.node(1).admin().Identity().state, "damaged");
+  LeaveOnlyTheDamagedCopy(&cluster);
   EXPECT_TRUE(Must(cluster.Await(cluster.List(2, {"siblings", "b", {}, std::nullopt}, 30s))).no_majority);
+}
+
+TEST(DroppedTables, MakeNoBackupComplete) {
+  for (const size_t at : {1U, 2U}) {
+    RedisCluster cluster(WithoutAntiEntropy(3, 0, kNoBug));
+    LeaveOnlyTheDamagedCopy(&cluster);
+    EXPECT_THAT(RunJob(cluster, at, JobOf(BackupJob::Kind::kCreate)).gaps,
+                ::testing::Contains(::testing::HasSubstr("acknowledged writes may be missing")));
+  }
 }
 
 TEST(DroppedTables, MakeReadsFailWhileTheIntactOwnerIsDown) {

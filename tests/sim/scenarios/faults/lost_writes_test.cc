@@ -165,22 +165,38 @@ TEST(LostWrites, VolumeFromBeforeTheOthersJoinedServesNothing) {
   }
 }
 
-TEST(LostWrites, JoinEndsWithoutTheNodeWhichIsRebuiltAfterwards) {
-  AfterASnapshot cluster;
+// Four members and a spare. Node 1 misses the beginning of the change, and returns with an older volume.
+void ExpectChangeToEndDespiteARollback(void (*begin_change)(AfterASnapshot&)) {
+  AfterASnapshot cluster(kNoBug, /*members=*/4);
   const NodeId old = cluster.IdOf(1);
   cluster.node(2).Start();
   ASSERT_TRUE(cluster.AwaitWhole());
   cluster.Crash({1});
-  const ChangeMembers join = cluster.Joining({3});
-  cluster.node(3).Pause();
-  cluster.Decide(join);
+  begin_change(cluster);
   cluster.node(1).disk().RestoreSnapshot();
   cluster.node(1).Start();
-  ASSERT_TRUE(cluster.AwaitState({1}, "rolled back"));
-  cluster.node(3).Resume();
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.NewestTopology()->Find(old) == nullptr; }));
-  EXPECT_THAT(cluster.Read(3, Seat(0)), ElementsAre("new"));
-  EXPECT_THAT(cluster.Read(3, kKey), ElementsAre("new"));
+  ASSERT_TRUE(cluster.RunUntil([&] {
+    const auto topology = cluster.NewestTopology();
+    return topology->StatusOf(old) != MembershipStatus::kMember && topology->change_since == 0;
+  }));
+  EXPECT_THAT(cluster.Read(0, Seat(0)), ElementsAre("new"));
+  EXPECT_THAT(cluster.Read(0, kKey), ElementsAre("new"));
+}
+
+TEST(LostWrites, JoinEndsWithoutTheNode) {
+  ExpectChangeToEndDespiteARollback([](AfterASnapshot& cluster) { cluster.Decide(cluster.Joining({4})); });
+}
+
+TEST(LostWrites, LeaveOfAnotherMemberEndsWithoutTheNode) {
+  ExpectChangeToEndDespiteARollback([](AfterASnapshot& cluster) { cluster.Decide(cluster.Leaving({3})); });
+}
+
+TEST(LostWrites, LeaveOfTheNodeItselfEnds) {
+  ExpectChangeToEndDespiteARollback([](AfterASnapshot& cluster) { cluster.Decide(cluster.Leaving({1})); });
+}
+
+TEST(LostWrites, ChangeOfNEndsWithoutTheNode) {
+  ExpectChangeToEndDespiteARollback([](AfterASnapshot& cluster) { cluster.Decide(ChangeBucketType{kKey.type, 4}); });
 }
 
 TEST(LostWrites, OnlyAnAdministratorLetsMostVolumesGoOn) {

@@ -190,6 +190,11 @@ TEST_F(LimitedRequests, ReplaceNoSiblingByOneThatExceedsTheLimit) {
   const Bytes of_small = Must(cluster_.Get(0, kKey)).context;
   Must(cluster_.Put(0, kKey, std::string(600, 'x')));
   EXPECT_EQ(cluster_.Put(0, kKey, std::string(600, 'y'), of_small).error().code, Errc::kTooLarge);
+  PutRequest with_metadata;
+  with_metadata.key = kKey;
+  with_metadata.context = of_small;
+  with_metadata.content.user_metadata.push_back({"name", std::string(600, 'y')});
+  EXPECT_EQ(cluster_.Put(0, with_metadata).error().code, Errc::kTooLarge);
   Must(cluster_.Put(0, kKey, "still small", of_small));
 }
 
