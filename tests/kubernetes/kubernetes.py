@@ -17,7 +17,7 @@ from collections.abc import Callable
 HERE = pathlib.Path(__file__).resolve().parent
 # API paths of the kinds that are not at api/v1/namespaces/NAMESPACE/KIND.
 KINDS = {"dyn": "apis/dynamo.internal/v1alpha1/namespaces/{}/dynamoclusters", "statefulsets": "apis/apps/v1/namespaces/{}/statefulsets",
-         "pvc": "api/v1/namespaces/{}/persistentvolumeclaims", "nodes": "api/v1/nodes",
+         "pvc": "api/v1/namespaces/{}/persistentvolumeclaims", "pv": "api/v1/persistentvolumes", "nodes": "api/v1/nodes",
          **{kind: f"apis/dynamo.internal/v1alpha1/namespaces/{{}}/{kind}" for kind in ("dynamobackups", "dynamorestores")}}
 
 
