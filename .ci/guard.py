@@ -6,11 +6,12 @@ The input also ends when the parent is killed, so no test survives .ci/release. 
 from __future__ import annotations
 
 import os
-import select
 import signal
 import subprocess
 import sys
+import threading
 import time
+from collections.abc import Callable
 
 # For a test to remove its cluster and its files.
 GRACE_SECONDS = 20
@@ -36,9 +37,21 @@ def interrupt(child: subprocess.Popen[bytes]) -> None:
         time.sleep(0.05)
 
 
+def await_first(*waits: Callable[[], object]) -> None:
+    ended = threading.Event()
+
+    def run(wait: Callable[[], object]) -> None:
+        wait()
+        ended.set()
+
+    for wait in waits:
+        threading.Thread(target=run, args=(wait,), daemon=True).start()
+    ended.wait()
+
+
 def main(command: list[str]) -> int:
     child = subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True)
-    select.select([sys.stdin.fileno(), os.pidfd_open(child.pid)], [], [])
+    await_first(child.wait, lambda: os.read(sys.stdin.fileno(), 1))
     code = child.poll()
     if code is None:
         interrupt(child)

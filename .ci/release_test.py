@@ -81,6 +81,7 @@ class ReleaseTest(unittest.TestCase):
     def start(self, *stages: str) -> subprocess.Popen[str]:
         (self.build / "ran").write_text("")
         run = subprocess.Popen([self.root / ".ci/release", *stages], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.enterContext(run)
         self.addCleanup(run.kill)
         return run
 

@@ -76,7 +76,6 @@ Async<> AdmissionController::Spend(uint64_t bytes, Urgency urgency, Duration lon
     const TimePoint due = WhenGranted(mine);
     if (due - now < kWorthWaiting) co_return;
     // The rate may change with the next window.
-    // A variable, because g++ 14 cannot compile an initializer list inside co_await.
     const TimePoint next = std::min({due, window_began_ + kWindow, latest});
     co_await SleepUntil(*scope_, *clock_, next);
     now = clock_->Now();

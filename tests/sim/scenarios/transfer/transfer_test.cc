@@ -217,10 +217,10 @@ SimClusterConfig InTwoZones(uint32_t n_val, std::string_view planted = kNoBug) {
 
 // Three of five owners have the writes, and there are no hints for the other two, which are among the three that stay.
 // Returns how many objects an owner lacks when the smaller N takes effect.
-size_t ShrinkToThoseThatMissedIt(std::string_view planted) {
+size_t ShrinkToThoseThatMissedIt(std::string_view planted, uint64_t seed) {
   SimClusterConfig config = InTwoZones(5, planted);
   config.service.hint_bytes_max = 0;
-  TestCluster cluster(config);
+  TestCluster cluster(config, seed);
   cluster.Crash({0, 1});
   std::vector<ObjectKey> keys;
   for (int i = 0; i < 60; ++i) {
@@ -241,9 +241,15 @@ size_t ShrinkToThoseThatMissedIt(std::string_view planted) {
 }
 
 TEST(ChangeOfN, FewerOwnersHaveWhatAllHadTogether) {
-  EXPECT_EQ(ShrinkToThoseThatMissedIt(kNoBug), 0u);
-  EXPECT_GT(ShrinkToThoseThatMissedIt("takeover-before-copy"), 0u);
-  EXPECT_GT(ShrinkToThoseThatMissedIt("one-owner-though-n-shrinks"), 0u);
+  // The seed decides from which owner the others copy first.
+  const auto lacking = [](std::string_view planted) {
+    size_t objects = 0;
+    for (uint64_t seed = 1; seed <= 5; ++seed) objects += ShrinkToThoseThatMissedIt(planted, seed);
+    return objects;
+  };
+  EXPECT_EQ(lacking(kNoBug), 0u);
+  EXPECT_GT(lacking("takeover-before-copy"), 0u);
+  EXPECT_GT(lacking("one-owner-though-n-shrinks"), 0u);
 }
 
 struct Way {
