@@ -101,7 +101,7 @@ Async<Status> VolumeRebuild::Replace(NodeId member, peer::ReplaceSender request)
   // Only while the successor has not received its data: a copy of the old volume must not become it a second time.
   const bool is_replaced = old != nullptr && old->state == MemberState::kReplaced;
   if (is_replaced && taken != nullptr && taken->state == MemberState::kJoining) co_return Status{};
-  if (base->StatusOf(member) != MembershipStatus::kMember)
+  if (old == nullptr || base->StatusOf(member) != MembershipStatus::kMember)
     co_return Fail(Errc::kWrongCluster, "node " + ToString(member) + " is no member any more: empty its volume");
   ReplaceMember replace{member, *old};
   replace.with.id = successor;
