@@ -21,7 +21,7 @@ bool MatchesSet(std::string_view pattern, size_t* at, char c) {
       found |= pattern[*at] == c;
     } else if (*at + 2 < pattern.size() && pattern[*at + 1] == '-') {
       const auto [low, high] =
-          std::minmax(static_cast<unsigned char>(pattern[*at]), static_cast<unsigned char>(pattern[*at + 2]));
+          std::minmax({static_cast<unsigned char>(pattern[*at]), static_cast<unsigned char>(pattern[*at + 2])});
       const auto byte = static_cast<unsigned char>(c);
       found |= byte >= low && byte <= high;
       *at += 2;

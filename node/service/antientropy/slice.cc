@@ -56,8 +56,11 @@ Async<Result<Slice>> ReadSlice(SliceReader reader, SliceWanted wanted) {
           slice.items.size() >= wanted.keys_max || bytes >= wanted.bytes_max || slice.entries.size() >= kEntryBytesMax;
     }
     if (ended) slice.last = point - 1;
-    co_await (wanted.until == TimePoint::max() ? reader.throttle->Spend(BytesOf(*page))
-                                               : reader.throttle->SpendForPeer(BytesOf(*page), wanted.until));
+    if (wanted.until == TimePoint::max()) {
+      co_await reader.throttle->Spend(BytesOf(*page));
+    } else {
+      co_await reader.throttle->SpendForPeer(BytesOf(*page), wanted.until);
+    }
     full |= shard->Now() >= wanted.until;
   }
   slice.unreadable = scan.unreadable_leaves();

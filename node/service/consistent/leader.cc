@@ -77,7 +77,10 @@ Async<> Leader::Run() {
     // An owner that has promised a higher term to a failed candidate votes again only in a new term.
     if (leads() && term_->ballot() < group_->highest_term()) term_.reset();
     served = CheckMayLead();
-    if (served) served = co_await (term_ ? ServeSome() : Open());
+    if (served) {
+      auto work = term_ ? ServeSome() : Open();
+      served = co_await std::move(work);
+    }
   } while (served && HasCalls());
   busy_ = false;
   if (!served || resigning_) End(served ? Resigned() : served.error());
@@ -255,8 +258,8 @@ Async<Status> Leader::ServeSome() {
 
   Bytes writes = step.Writes(receipts, &carried_);
   const bool changes = !writes.empty();
-  Status done =
-      co_await (changes ? DecideNext(term_->Next(step.last_version(), step.tally()), std::move(writes)) : Confirm());
+  auto round = changes ? DecideNext(term_->Next(step.last_version(), step.tally()), std::move(writes)) : Confirm();
+  Status done = co_await std::move(round);
   if (done) supported_until_ = began + GroupContext::kLoyalFor;
   for (auto& [send, arrived, answer] : answers) {
     explain(arrived, &answer);

@@ -293,7 +293,8 @@ Async<Result<CaughtUp>> CatchUp(LocalShard* shard, KeyPtr key, BucketProperties 
   if (large != CaughtUp::kNo) co_return large;
   for (;;) {
     const ReapGeneration reap_generation = shard->generations.Of(key->partition);
-    Result<ReadState> found = co_await (read ? read() : ReadReplicas(shard, key, properties, {}, deadline));
+    auto reading = read ? read() : ReadReplicas(shard, key, properties, {}, deadline);
+    Result<ReadState> found = co_await std::move(reading);
     if (!found) co_return Fail(std::move(found.error()));
     // A node that no longer owns the key does not coordinate the update either.
     if (found->joined.empty() || !shard->IsOwner(shard->self, *key)) co_return CaughtUp::kMerged;

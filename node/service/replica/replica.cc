@@ -48,7 +48,8 @@ Async<Result<Bytes>> Replica::ReadInTurn(KeyPtr key, bool digest_only, std::func
   const Result<KeyLocks::Guard> turn = co_await whole_reads_.Acquire(key->position);
   if (!turn) co_return Fail(turn.error());
   if (!wanted()) co_return Fail(Errc::kTimeout, "other reads of the key came first");
-  co_return co_await (digest_only ? ReadForDigest(key) : Read(key));
+  if (digest_only) co_return co_await ReadForDigest(key);
+  co_return co_await Read(key);
 }
 
 Async<Result<Bytes>> Replica::ReadForDigest(KeyPtr key) {

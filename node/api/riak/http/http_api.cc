@@ -346,8 +346,8 @@ Async<HttpResponse> HttpApi::Delete(HttpRoute route, HttpRequest request) {
   erase.read_options = *read_options;
   erase.options = *options;
   erase.context = std::move(*context);
-  const Status done =
-      co_await (conditions->any() ? DeleteIf(std::move(erase), *conditions) : DeleteAny(&env_, std::move(erase)));
+  auto deletion = conditions->any() ? DeleteIf(std::move(erase), *conditions) : DeleteAny(&env_, std::move(erase));
+  const Status done = co_await std::move(deletion);
   if (!done && done.error().As<FailedCondition>() != nullptr) co_return PreconditionFailed(done.error());
   if (!done) co_return ErrorResponse(done.error());
   co_return HttpResponse(HttpStatus::no_content, kHttp11);

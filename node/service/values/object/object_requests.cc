@@ -47,9 +47,9 @@ Async<Result<GetReply>> ObjectRequests::Get(KeyPtr key, GetRequest request, Orig
 Async<Result<GetReply>> ObjectRequests::Read(KeyPtr key, ReadOptions options, TimePoint deadline) {
   const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
-  Result<GetReply> reply =
-      co_await (properties->policy == ConflictPolicy::kConsistent ? consistent_.Get(key, options, deadline)
-                                                                  : ReadObject(key, *properties, options, deadline));
+  auto reading = properties->policy == ConflictPolicy::kConsistent ? consistent_.Get(key, options, deadline)
+                                                                   : ReadObject(key, *properties, options, deadline);
+  Result<GetReply> reply = co_await std::move(reading);
   if (reply) reply->object = ForClient(*key, *properties, std::move(reply->object));
   co_return reply;
 }
@@ -81,9 +81,9 @@ Object ObjectRequests::ForClient(const PlacedKey& key, const BucketProperties& p
 template <class Reply, class Request>
 Async<Reply> ObjectRequests::Change(KeyPtr key, Request request, Origin origin) {
   const BucketType* type = shard_->topology().FindType(key->key.type);
-  co_return co_await (type != nullptr && type->consistent()
-                          ? consistent_.Change(key, std::move(request), origin.deadline)
-                          : router_->Write<Reply>(this, key, std::move(request), origin));
+  if (type != nullptr && type->consistent())
+    co_return co_await consistent_.Change(key, std::move(request), origin.deadline);
+  co_return co_await router_->Write<Reply>(this, key, std::move(request), origin);
 }
 
 // ---- Puts

@@ -84,8 +84,9 @@ Async<Status> Catalog::Refresh(TimePoint deadline) {
   std::vector<CatalogHead::Change> changes =
       Decode<CatalogHead>(head->records.front().value).value_or(CatalogHead()).changes;
   changes.erase(changes.begin(), std::ranges::find(changes, refreshed_, &CatalogHead::Change::before));
-  Status read = co_await (changes.empty() ? LoadAll(deadline)
-                                          : LoadChanged(std::move(changes), head->next_version - 1, deadline));
+  auto loading =
+      changes.empty() ? LoadAll(deadline) : LoadChanged(std::move(changes), head->next_version - 1, deadline);
+  Status read = co_await std::move(loading);
   if (!read) co_return read;
   std::erase_if(cache_, [changed](const auto& cached) { return cached.second->revision < changed; });
   refreshed_ = changed;

@@ -64,7 +64,8 @@ class Transaction {
     id_.attempt = env_.random->Secret() | 1;
     id_.token = token.empty() ? HashOf("", id_.attempt) : HashOf(token);
     const std::optional<PartitionId> only = OnlyPartitionOf(writes_, names_);
-    if (token.empty()) co_return co_await (only ? RunTogether() : RunWithLocks());
+    if (token.empty() && only) co_return co_await RunTogether();
+    if (token.empty()) co_return co_await RunWithLocks();
     if (!only) {
       if (Status turn = co_await AwaitTurn(); !turn) co_return Fail(std::move(turn.error()));
     }
@@ -75,7 +76,8 @@ class Transaction {
     const TransactionId claim = id_;
     id_.token = calls_->layout().TokenIn(*status->home, claim.token);
     turn_of_token_ = status->turn;
-    Result<Transacted> done = co_await (only == status->home ? RunTogether() : RunWithLocks());
+    auto run = only == status->home ? RunTogether() : RunWithLocks();
+    Result<Transacted> done = co_await std::move(run);
     // Another request may then have the token.
     if (is_cancelled_) static_cast<void>(co_await DecideTransaction(calls_, claim, {Decision::kCancelled}, deadline_));
     co_return done;
