@@ -11,6 +11,7 @@ import sys
 import time
 from pathlib import Path
 
+import awaits
 import banned
 import definitions
 import dropped
@@ -22,7 +23,7 @@ import reach
 import seam
 from tree import Tree, Violation
 
-RULES = (layers, seam, banned, definitions, overloads, dropped, reach, pages, hygiene)
+RULES = (layers, seam, banned, awaits, definitions, overloads, dropped, reach, pages, hygiene)
 
 
 def violations_of(tree: Tree) -> list[Violation]:

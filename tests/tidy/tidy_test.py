@@ -113,6 +113,14 @@ class Layers(TidyTest):
         self.assert_clean({"node/core/ring.cc": '// #include "node/env/clock.h"\n'})
 
 
+class Awaits(TidyTest):
+    def test_finds_an_awaited_conditional(self):
+        self.assert_one("node/core/ring.cc:1: awaited conditional", {"node/core/ring.cc": "int f() { x = co_await (a\n ? b() : c()); }\n"})
+
+    def test_accepts_a_conditional_in_the_arguments(self):
+        self.assert_clean({"node/core/ring.cc": "int f() { x = co_await (*g)(a ? b : c); }\n"})
+
+
 class Banned(TidyTest):
     def assert_banned(self, statement: str):
         self.assert_one("node/core/ring.cc:1: banned call", {"node/core/ring.cc": f"int f() {{ {statement}; }}\n"})
