@@ -82,8 +82,9 @@ Reply WriteAt(Call& call, size_t begin, const Bytes& part) {
   call.step.work += (begin - std::min(begin, value.size())) / kPaddingOfAWorkUnit;
   value.resize(std::max(value.size(), begin + part.size()), '\0');
   value.replace(begin, part.size(), part);
+  const size_t length = value.size();
   call.key.Set(std::move(value), /*keep_expiry=*/true);
-  return Reply::Count(call.key.value().size());
+  return Reply::Count(length);
 }
 
 Reply AddTo(Call& call, int64_t by) {

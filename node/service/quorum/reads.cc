@@ -335,8 +335,7 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
 
 Async<Result<ReadState>> ReadWithin(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
                                     TimePoint deadline, ReadLimits limits, size_t factor, ValueRoom::Share /*held*/) {
-  Result<ReadState> state =
-      co_await ReadReplicas(shard, std::move(key), std::move(properties), options, deadline, limits);
+  Result<ReadState> state = co_await ReadReplicas(shard, std::move(key), properties, options, deadline, limits);
   const size_t bytes = state && !state->large_at ? state->withheld_bytes : 0;
   if (bytes == 0) co_return state;
   if (options.bytes_max != 0 && bytes > options.bytes_max)

@@ -60,11 +60,15 @@ void AddMetrics(const Metrics& metrics, json::object* stats) {
   for (const Metrics::Sample& sample : metrics.Collect()) {
     std::string name = sample.name;
     for (const auto& [label, value] : sample.labels) name += "_" + value;
-    if (sample.counter != nullptr) (*stats)[name] = sample.counter->value();
-    if (sample.gauge != nullptr) (*stats)[name] = sample.gauge->value();
-    if (name == "dynamo_forwards_total") (*stats)["coord_redirs_total"] = sample.counter->value();
-    // One gauge for each shard.
-    if (name.starts_with("dynamo_client_connections_pb_")) pb_connections += sample.gauge->value();
+    if (sample.counter != nullptr) {
+      (*stats)[name] = sample.counter->value();
+      if (name == "dynamo_forwards_total") (*stats)["coord_redirs_total"] = sample.counter->value();
+    }
+    if (sample.gauge != nullptr) {
+      (*stats)[name] = sample.gauge->value();
+      // One gauge for each shard.
+      if (name.starts_with("dynamo_client_connections_pb_")) pb_connections += sample.gauge->value();
+    }
   }
   (*stats)["pbc_active"] = pb_connections;
 }
