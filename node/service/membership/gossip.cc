@@ -55,6 +55,15 @@ void Gossip::WithAddressOfDownMember() {
   WithAddresses({addresses[context_->env.random->rng().Below(addresses.size())]});
 }
 
+void Gossip::WithCopyOfLoneMember() {
+  if (lone_member_->MayHaveCopy()) context_->env.scope->Spawn(ExchangeWithCopyOfLoneMember());
+}
+
+Async<> Gossip::ExchangeWithCopyOfLoneMember() {
+  std::optional<std::string> address = co_await lone_member_->FindCopy();
+  if (address) co_await Exchange(*std::move(address), /*introduce=*/true);
+}
+
 void Gossip::WithSeveralMembers(bool introduce) {
   for (const NodeId member : DrawMembers()) context_->env.scope->Spawn(Exchange(member, introduce));
 }
@@ -167,6 +176,7 @@ Async<std::optional<peer::Request>> Gossip::OnReply(peer::GossipReply reply, Tim
   }
 
   if (!context_->IsMember(from)) co_return std::nullopt;
+  if (reply.has_lone_member() && context_->topology) lone_member_->Merge(reply.lone_member());
   if (reply.want_topology() && context_->topology) {
     peer::Request offer;
     offer.mutable_offer_topology()->set_topology(EncodeTopology(*context_->topology));
@@ -309,6 +319,7 @@ void Gossip::HandleGossip(NodeId from, const peer::Gossip& gossip, const Respond
   reply->set_want_topology((member || may_be_member) && version > ours);
   // If this node was removed meanwhile, it gets no offer. Its own request gets the proof.
   if (!member && may_be_member && version > ours) WithMember(from);
+  if (member && lone_member_->record()) *reply->mutable_lone_member() = *lone_member_->record();
   if (gossiped_ != nullptr && member) {
     reply->set_properties_hash(ToBytes(gossiped_->hash()));
     if (gossip.properties_hash() != reply->properties_hash()) reply->set_properties(gossiped_->Encode());

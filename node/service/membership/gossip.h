@@ -15,6 +15,7 @@
 #include "node/protocol/peer.pb.h"
 #include "node/service/membership/clock_check.h"
 #include "node/service/membership/gossiped_state.h"
+#include "node/service/membership/lone_member.h"
 #include "node/service/membership/member_updates.h"
 #include "node/service/membership/membership_context.h"
 #include "node/service/membership/peer_call.h"
@@ -31,11 +32,12 @@ class Gossip {
  public:
   // All arguments outlive this object. `gossiped` may be nullptr.
   Gossip(MembershipContext* context, MemberUpdates* updates, Probes* probes, TopologyStore* topology,
-         ClockCheck* clocks, GossipedState* gossiped)
+         LoneMember* lone_member, ClockCheck* clocks, GossipedState* gossiped)
       : context_(context),
         updates_(updates),
         probes_(probes),
         topology_(topology),
+        lone_member_(lone_member),
         clocks_(clocks),
         gossiped_(gossiped) {}
 
@@ -43,6 +45,8 @@ class Gossip {
   void WithRandomMember();
   // A former member may run there, on an old copy of its volume, and take itself for the whole cluster.
   void WithAddressOfDownMember();
+  // The same for a member that was removed; see LoneMember.
+  void WithCopyOfLoneMember();
   // With several members. `introduce`: send this node's own entry along.
   void WithSeveralMembers(bool introduce);
   // With several of these addresses, and introduces this node.
@@ -71,6 +75,7 @@ class Gossip {
   Async<> Exchange(PeerTarget target, bool introduce);
   Async<> Exchange(PeerTarget target, peer::Request first);
   Async<> ExchangeOnce(NodeId member);
+  Async<> ExchangeWithCopyOfLoneMember();
   Async<Result<Duration>> RunCatchUpRound();
   peer::Request NewRequest() const;
   // Returns the second request, if the other node lacks something.
@@ -86,6 +91,7 @@ class Gossip {
   MemberUpdates* updates_;
   Probes* probes_;
   TopologyStore* topology_;
+  LoneMember* lone_member_;
   ClockCheck* clocks_;
   GossipedState* gossiped_;
   std::set<NodeId> exchanging_;  // For WithMember.

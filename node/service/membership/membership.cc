@@ -9,7 +9,7 @@ namespace dynamo {
 Membership::Membership(ShardEnv env, const MembershipConfig& config, NodeInfo self, SeedSource* seeds,
                        GossipedState* gossiped)
     : context_(std::move(env), config, std::move(self)),
-      gossip_(&context_, &updates_, &probes_, &topology_, &clocks_, gossiped),
+      gossip_(&context_, &updates_, &probes_, &topology_, &lone_member_, &clocks_, gossiped),
       discovery_(&context_, &addresses_, &gossip_, seeds) {}
 
 Async<Status> Membership::Start() {
@@ -28,6 +28,7 @@ Async<Status> Membership::Start() {
 Async<Result<Duration>> Membership::GossipOnce() {
   gossip_.WithRandomMember();
   gossip_.WithAddressOfDownMember();
+  gossip_.WithCopyOfLoneMember();
   clocks_.Compare();
   if (addresses_.changed()) co_await addresses_.Store();
   co_return context_.Jittered(context_.config.gossip_interval);

@@ -26,6 +26,7 @@
 #include "node/service/membership/cluster_view.h"
 #include "node/service/membership/gossip.h"
 #include "node/service/membership/gossiped_state.h"
+#include "node/service/membership/lone_member.h"
 #include "node/service/membership/member_updates.h"
 #include "node/service/membership/membership_config.h"
 #include "node/service/membership/membership_context.h"
@@ -92,10 +93,11 @@ class Membership {
 
   MembershipContext context_;
   PeerAddresses addresses_{&context_};
+  LoneMember lone_member_{&context_};
   ClockCheck clocks_{&context_};
   MemberUpdates updates_{&context_, &addresses_};
   Probes probes_{&context_, &updates_, &clocks_};
-  TopologyStore topology_{&context_, &addresses_, &updates_, &clocks_};
+  TopologyStore topology_{&context_, &addresses_, &lone_member_, &updates_, &clocks_};
   Gossip gossip_;
   PeerDiscovery discovery_;
   ClusterCreation creation_{&context_, &probes_, &topology_, &gossip_};

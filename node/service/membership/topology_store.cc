@@ -39,6 +39,7 @@ Async<Status> TopologyStore::Load() {
   }
   volume_was_empty_ = *empty;
   co_await addresses_->Load();
+  co_await lone_member_->Load();
   if (*stored) Install(std::move(*stored));
   co_return Status();
 }
@@ -112,6 +113,7 @@ Async<> TopologyStore::HandleOffer(NodeId from, Bytes encoded, Responder respond
 
 void TopologyStore::Install(TopologyPtr adopted) {
   const Topology& topology = *adopted;
+  lone_member_->OnTopology(topology);
   context_->topology = std::move(adopted);
   context_->env.transport->SetCluster(topology.cluster);
   context_->table.SetTopology(topology.version);

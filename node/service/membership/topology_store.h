@@ -8,6 +8,7 @@
 #include "node/env/async/async.h"
 #include "node/env/async/scope.h"
 #include "node/service/membership/clock_check.h"
+#include "node/service/membership/lone_member.h"
 #include "node/service/membership/member_updates.h"
 #include "node/service/membership/membership_context.h"
 #include "node/service/membership/peer_addresses.h"
@@ -19,8 +20,9 @@ namespace dynamo {
 class TopologyStore {
  public:
   // All arguments outlive this object.
-  TopologyStore(MembershipContext* context, PeerAddresses* addresses, MemberUpdates* updates, ClockCheck* clocks)
-      : context_(context), addresses_(addresses), updates_(updates), clocks_(clocks) {
+  TopologyStore(MembershipContext* context, PeerAddresses* addresses, LoneMember* lone_member, MemberUpdates* updates,
+                ClockCheck* clocks)
+      : context_(context), addresses_(addresses), lone_member_(lone_member), updates_(updates), clocks_(clocks) {
     stored_.Set();
   }
 
@@ -49,6 +51,7 @@ class TopologyStore {
 
   MembershipContext* context_;
   PeerAddresses* addresses_;
+  LoneMember* lone_member_;
   MemberUpdates* updates_;
   ClockCheck* clocks_;
   bool volume_was_empty_ = false;

@@ -165,6 +165,44 @@ TEST(LostWrites, VolumeFromBeforeTheOthersJoinedServesNothing) {
   }
 }
 
+// Node 0, the only seed, is alone at first. Node 1 joins it, and leaves again after nodes 2 and 3 have joined. Node 4
+// replaces node 0, which then starts on a copy of its volume that knows none of them.
+bool CopyOfTheReplacedLoneMemberServes(std::string_view bug) {
+  SimClusterConfig config = ConsistentCluster::Config(1, /*spares=*/4);
+  config.seeds = 1;
+  config.planted = bug;
+  TestCluster cluster(config);
+  Must(cluster.Put(0, kKey, "old"));
+  cluster.node(0).disk().TakeSnapshot();
+  for (const ChangeMembers& change : {cluster.Joining({1}), cluster.Joining({2, 3}), cluster.Leaving({1})}) {
+    cluster.Decide(change);
+    EXPECT_EQ(cluster.AwaitRest(), "");
+  }
+  Must(cluster.Replace(2, kKey, "new"));
+  const NodeId lone = cluster.IdOf(0);
+  cluster.Crash({0, 1});
+  cluster.Decide(ReplaceMember{lone, cluster.MemberOf(4)});
+  EXPECT_EQ(cluster.AwaitRest(), "");
+  for (const size_t member : {2u, 3u, 4u}) {
+    cluster.node(member).Stop();
+    cluster.node(member).Start();
+    EXPECT_TRUE(cluster.AwaitWhole());
+  }
+  cluster.RunFor(1min);
+
+  cluster.node(0).disk().RestoreSnapshot();
+  cluster.node(0).Start();
+  for (const TimePoint end = cluster.now() + 10s; cluster.now() < end; cluster.RunFor(20ms)) {
+    if (cluster.node(0).started() && cluster.Get(0, kKey)) return true;
+  }
+  return false;
+}
+
+TEST(LostWrites, CopyOfTheLoneMemberServesNothingAfterItsReplacementAtAnotherAddress) {
+  EXPECT_FALSE(CopyOfTheReplacedLoneMemberServes(kNoBug));
+  EXPECT_TRUE(CopyOfTheReplacedLoneMemberServes("copy-of-lone-member-is-not-called"));
+}
+
 // Four members and a spare. Node 1 misses the beginning of the change, and returns with an older volume.
 void ExpectChangeToEndDespiteARollback(void (*begin_change)(AfterASnapshot&)) {
   AfterASnapshot cluster(kNoBug, /*members=*/4);
