@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that values which a larger memory budget has admitted are read, moved and backed up within a smaller one. Needs root."""
+"""Checks that stored values which are larger than clients may write are read, moved, backed up and restored. Needs root."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import http.client
 import os
 import pathlib
 import random
+import signal
 import sys
 import tempfile
 
@@ -16,13 +17,14 @@ from harness.nodes import HTTP_PORT, WITH_REDIS, Cluster, Node, wait_until
 from harness.redis_server import Client
 
 ADDRESSES, JOINING = [f"127.0.78.{number}" for number in range(1, 3)], "127.0.78.3"
-BUDGET, MEMBERS = 256 << 20, 260_000
+BUDGET, DEFAULT_BUDGET, MEMBERS = 256 << 20, 1 << 30, 260_000
+SIBLINGS = "/types/siblings/buckets/b/keys/object"
 VALUE = random.Random(1).randbytes(50 << 20)
 
 
-def web(node: Node, method: str, body: bytes | None = None) -> tuple[int, bytes]:
+def web(node: Node, method: str, body: bytes | None = None, path: str = "/buckets/b/keys/object") -> tuple[int, bytes]:
     with contextlib.closing(http.client.HTTPConnection(node.address, HTTP_PORT, timeout=60)) as connection:
-        connection.request(method, "/buckets/b/keys/object", body, {"Content-Type": "application/octet-stream"})
+        connection.request(method, path, body, {"Content-Type": "application/octet-stream", "Accept": "*/*, multipart/mixed"})
         answer = connection.getresponse()
         return answer.status, answer.read()
 
@@ -34,7 +36,7 @@ def check_reads(node: Node) -> None:
     assert (count := Client(node.address).call(b"SCARD", b"set")) == MEMBERS, count
 
 
-def main(binaries: pathlib.Path) -> None:
+def check_lowered_budget(binaries: pathlib.Path) -> None:
     options = (*WITH_REDIS, "--request-timeout-ms", "30000")
     cluster = Cluster(binaries, ADDRESSES, 8, (*options, "--memory-budget-bytes", "2Gi"))
     with contextlib.ExitStack() as cgroups, cluster:
@@ -66,7 +68,44 @@ def main(binaries: pathlib.Path) -> None:
         print("read, moved and backed up; peaks in MiB:", ", ".join(str(node.peak_mib()) for node in cluster.nodes))
 
 
+def has_siblings(node: Node, values: list[bytes]) -> bool:
+    status, body = web(node, "GET", path=SIBLINGS + "?r=all")
+    return status == 300 and all(value in body for value in values)
+
+
+def write_concurrently(cluster: Cluster, values: list[bytes]) -> None:
+    """Each node takes one value while the others are stopped, so that none sees the size of the whole object."""
+    for node in cluster.nodes:
+        os.kill(node.pid, signal.SIGSTOP)
+    for node, value in zip(cluster.nodes, values, strict=True):
+        os.kill(node.pid, signal.SIGCONT)
+        assert web(node, "PUT", value, SIBLINGS + "?w=1&dw=1")[0] == 204
+        os.kill(node.pid, signal.SIGSTOP)
+    for node in cluster.nodes:
+        os.kill(node.pid, signal.SIGCONT)
+    wait_until(lambda: has_siblings(cluster.nodes[0], values), minutes=2)
+
+
+def check_restore_of_siblings(binaries: pathlib.Path) -> None:
+    values = [random.Random(seed).randbytes(50 << 20) for seed in range(3)]
+    addresses = [*ADDRESSES, JOINING]
+    with tempfile.TemporaryDirectory(prefix="dynamo-backup-") as folder:
+        with Cluster(binaries, addresses, 8, ("--memory-budget-bytes", "4Gi")) as source:
+            write_concurrently(source, values)
+            source.administer("backup", "create", f"file://{folder}", "--id", "siblings")
+        cluster = Cluster(binaries, addresses, 8, ("--memory-budget-bytes", str(DEFAULT_BUDGET)))
+        with contextlib.ExitStack() as cgroups:
+            for node in cluster.nodes:
+                cgroups.enter_context(confined(node, default_parent(), DEFAULT_BUDGET))
+            with cluster:
+                for _ in range(2):  # The second restore finds the siblings there.
+                    cluster.administer("backup", "restore", f"file://{folder}", "siblings")
+                print("restored three siblings; peaks in MiB:", ", ".join(str(node.peak_mib()) for node in cluster.nodes))
+                wait_until(lambda: has_siblings(cluster.nodes[0], values), minutes=1)
+
+
 if __name__ == "__main__":
     if os.geteuid() != 0:
         os.execvp("sudo", ["sudo", sys.executable, "-B", *sys.argv])
-    main(pathlib.Path(sys.argv[1]).resolve())
+    check_lowered_budget(pathlib.Path(sys.argv[1]).resolve())
+    check_restore_of_siblings(pathlib.Path(sys.argv[1]).resolve())

@@ -49,7 +49,8 @@ RestoredObject RestoreKey(Object there, Object backed_up, const RestoreTerms& te
   value.tombstone = false;
   TakeStamps(WrittenOver(std::move(existing), wanted, {terms.timestamp, terms.actor}), &value.content);
 
-  RestoredObject restored = RestoreObject(there, backed_up, ConflictRule::DefaultOf(ConflictPolicy::kSiblings), terms);
+  RestoredObject restored =
+      RestoreObject(std::move(there), std::move(backed_up), ConflictRule::DefaultOf(ConflictPolicy::kSiblings), terms);
   return same && restored.outcome != RestoreOutcome::kDone ? RestoredObject{RestoreOutcome::kKept, {}} : restored;
 }
 

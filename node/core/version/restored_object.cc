@@ -35,34 +35,39 @@ bool IsYounger(const Object& object, const RestoreTerms& terms) {
 
 }  // namespace
 
-RestoredObject RestoreObject(const Object& there, const Object& backed_up, const ConflictRule& rule,
-                             const RestoreTerms& terms) {
-  const Object wanted = AsRead(backed_up, rule);
-  const SiblingPointers values = ValuesIn(wanted);
-  if (values.empty()) return {RestoreOutcome::kNoValue, {}};
-  if (IsWrittenBy(terms.actor, there)) return {RestoreOutcome::kDone, {}};
-  const Object shown = AsRead(there, rule);
-  const SiblingPointers existing = ValuesIn(shown);
+// The values are moved and not copied, because concurrent siblings can take a good part of a node's memory.
+RestoredObject RestoreObject(Object there, Object backed_up, const ConflictRule& rule, const RestoreTerms& terms) {
+  const bool is_done = IsWrittenBy(terms.actor, there);
+  const bool is_younger = IsYounger(there, terms);
   // An owner that survived alone may lack the last writes, which the backup has.
-  const bool outdated = terms.same_cluster && Dominates(HeaderOf(backed_up), HeaderOf(there));
-  const bool gives_way = existing.empty() || terms.replace || outdated;
-  if (!gives_way || AreEqual(existing, values)) return {RestoreOutcome::kKept, {}};
-  if (IsYounger(there, terms)) return {RestoreOutcome::kYounger, {}};
-
+  const bool is_outdated = terms.same_cluster && Dominates(HeaderOf(backed_up), HeaderOf(there));
+  const uint64_t latest_there = LatestTimestamp(there, {});
+  Object restored{there.vclock, there.timestamp, {}};
   CausalContext context = ContextOf(there);
   // Old copies may still arrive with hints. They must not stand beside the restored values.
   if (terms.same_cluster) context.vclock.Join(backed_up.vclock);
+
+  Object wanted = AsRead(std::move(backed_up), rule);
+  const SiblingPointers values = ValuesIn(wanted);
+  if (values.empty()) return {RestoreOutcome::kNoValue, {}};
+  if (is_done) return {RestoreOutcome::kDone, {}};
+  const Object shown = AsRead(std::move(there), rule);
+  const SiblingPointers existing = ValuesIn(shown);
+  const bool gives_way = existing.empty() || terms.replace || is_outdated;
+  if (!gives_way || AreEqual(existing, values)) return {RestoreOutcome::kKept, {}};
+  if (is_younger) return {RestoreOutcome::kYounger, {}};
+
   uint64_t timestamp = 0;
   if (rule.sets_register() && values.size() == 1) {
     // The lowest that wins, so that a client's write that is under way is later.
-    timestamp = std::max(std::min(LatestTimestamp(wanted, {}), terms.timestamp), LatestTimestamp(there, {}) + 1);
+    timestamp = std::max(std::min(LatestTimestamp(wanted, {}), terms.timestamp), latest_there + 1);
   }
-  RestoredObject restored{RestoreOutcome::kRestored, there};
-  for (const Sibling* value : values) {
-    Write write{terms.actor, false, value->content, value->last_modified_us, timestamp};
-    restored.object = ApplyWrite(restored.object, context, std::move(write));
+  for (Sibling& value : wanted.siblings) {
+    if (value.tombstone) continue;
+    Write write{terms.actor, false, std::move(value.content), value.last_modified_us, timestamp};
+    restored = ApplyWrite(restored, context, std::move(write));
   }
-  return restored;
+  return {RestoreOutcome::kRestored, std::move(restored)};
 }
 
 }  // namespace dynamo

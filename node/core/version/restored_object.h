@@ -40,7 +40,6 @@ struct RestoredObject {
 };
 
 // `there`: what a quorum of the owners has. Repeated, also by another node, it gives the same dots to the same values.
-RestoredObject RestoreObject(const Object& there, const Object& backed_up, const ConflictRule& rule,
-                             const RestoreTerms& terms);
+RestoredObject RestoreObject(Object there, Object backed_up, const ConflictRule& rule, const RestoreTerms& terms);
 
 }  // namespace dynamo

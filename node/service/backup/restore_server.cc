@@ -22,6 +22,19 @@ RestoreTerms TermsOf(const peer::RestoreRun& run) {
   return {{run.id()}, run.stamp(), run.wall_us(), run.replace(), run.same_cluster(), run.renewed()};
 }
 
+size_t MemoryToRestore(const ShardContext& shard, const peer::RestoreObjects& objects) {
+  // As decoded and as encoded again, and for each owner as an object and as a message.
+  constexpr size_t kCopiesInABatch = 6;
+  size_t bytes = 0;
+  for (const peer::BackupRecord& record : objects.records()) {
+    const size_t copies = IsOversized(shard, record.object())
+                              ? Values::CopiesToRestore({record.type(), record.bucket(), record.key()}, record.object())
+                              : kCopiesInABatch;
+    bytes += copies * record.ByteSizeLong();
+  }
+  return bytes;
+}
+
 // After other errors the key may be tried again.
 bool IsFinal(const Error& error) {
   return error.code == Errc::kInvalidArgument || error.code == Errc::kCorrupt || error.code == Errc::kNotFound ||
@@ -159,10 +172,8 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreTree tree
 
 Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects objects) {
   const ShardEnv& here = shard_->env;
-  // As decoded and as encoded again, and for each owner as an object and as a message.
-  constexpr size_t kCopies = 6;
   const Result<Headroom::Promise> copies = co_await shard_->memory.AwaitHeadroom(
-      Headroom::Rank::kRequests, kCopies * objects.ByteSizeLong(), shard_->Now() + kKeyTimeout);
+      Headroom::Rank::kRequests, MemoryToRestore(*shard_, objects), shard_->Now() + kKeyTimeout);
   peer::RestoreCounts counts;
   if (!copies && !IsFinal(copies.error())) co_return Fail(copies.error());
   if (!copies) {

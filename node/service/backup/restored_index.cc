@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/env/async/task_group.h"
+#include "node/service/backup/restored_keys.h"
 #include "node/service/backup/restored_tables.h"
 #include "node/service/backup/stored_backups.h"
 
@@ -61,7 +62,8 @@ std::vector<Sending> MessagesFor(const Work& work, std::vector<peer::BackupRecor
   std::map<NodeId, size_t> last_of;  // Indices of messages.
   for (peer::BackupRecord& record : records) {
     const KeyPtr key = PlaceOnRing({record.type(), record.bucket(), record.key()}, shard.topology());
-    const NodeId owner = FirstUp(shard, shard.PreferenceListOf(*key).owners, attempt);
+    const bool stays_here = IsOversized(shard, record.object()) && shard.IsOwner(shard.self, *key);
+    const NodeId owner = stays_here ? shard.self : FirstUp(shard, shard.PreferenceListOf(*key).owners, attempt);
     const size_t bytes = record.ByteSizeLong();
     const auto [last, is_first] = last_of.try_emplace(owner, messages.size());
     const auto full = [&](const Sending& message) {
@@ -79,16 +81,20 @@ std::vector<Sending> MessagesFor(const Work& work, std::vector<peer::BackupRecor
   return messages;
 }
 
+Async<Result<peer::RestoreCounts>> AskOwner(const Work& work, NodeId owner, peer::RestoreObjects objects) {
+  if (owner == work.shard->self) return work.as_owner(std::move(objects));
+  return work.shard->peers.Call<peer::RestoreCounts>(owner, std::move(objects), work.shard->Now() + kOwnerTimeout);
+}
+
 // Appends to `left` what must be sent again.
 Async<> SendToOwner(WorkPtr work, Sending message, std::vector<peer::BackupRecord>* left, Error* error) {
   if (message.owner) {
-    const ShardContext& shard = *work->shard;
-    const auto counts = message.owner == shard.self
-                            ? co_await work->as_owner(message.objects)
-                            : co_await work->shard->peers.Call<peer::RestoreCounts>(
-                                  message.owner, RequestBody(message.objects), shard.Now() + kOwnerTimeout);
+    const bool is_oversized = IsOversized(*work->shard, message.objects.records(0).object());
+    peer::RestoreObjects sent = is_oversized ? std::exchange(message.objects, {}) : message.objects;
+    const auto counts = co_await AskOwner(*work, message.owner, std::move(sent));
     if (counts) co_return AddCounts(*counts, &work->counts);
     *error = counts.error();
+    if (is_oversized) work->again = counts.error();
   }
   for (peer::BackupRecord& record : *message.objects.mutable_records()) left->push_back(std::move(record));
 }

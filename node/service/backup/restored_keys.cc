@@ -27,30 +27,35 @@ Async<Result<RestoreOutcome>> RestoredKeys::Restore(KeyPtr key, Bytes backed_up,
     co_return co_await values_->RestoreByLeader(std::move(key), std::move(backed_up), terms, dry_run, deadline);
   const Result<KeyLocks::Guard> guard = co_await restoring_.Acquire(key->position);
   if (!guard) co_return Fail(guard.error());
-  for (;;) {
-    const ReapGeneration reap_generation = shard_->generations.Of(key->partition);
-    const Result<Bytes> there = co_await Look(key, deadline);
-    if (!there) co_return Fail(there.error());
-    const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
-    if (!properties) co_return Fail(properties.error());
-    Result<RestoreDecision> decision = values_->DecideRestore(key, *there, backed_up, *properties, terms);
-    if (!decision) co_return Fail(std::move(decision.error()));
-    if (decision->outcome == RestoreOutcome::kDone && !dry_run) {
-      const Status written = co_await WriteAgain(key, {*there, reap_generation}, deadline);
-      if (!written) co_return Fail(written.error());
-    }
-    if (decision->outcome != RestoreOutcome::kRestored || dry_run) co_return decision->outcome;
+  Result<RestoreDecision> decision = co_await Decide(key, std::move(backed_up), terms, dry_run, deadline);
+  if (!decision) co_return Fail(std::move(decision.error()));
+  if (decision->outcome != RestoreOutcome::kRestored || dry_run) co_return decision->outcome;
 
-    Result<WriteTask> task = MakeWriteTask(*shard_, key, *properties, {}, deadline);
-    if (!task) co_return Fail(std::move(task.error()));
-    task->mutation = std::move(decision->mutation);
-    // Buckets may ask for less, but the restore says what it has restored.
-    task->quorum.w = std::max(task->quorum.w, MajorityOf(task->quorum.n));
-    task->unavailable = shard_->view()->refuse_writes;
-    const PutOperation::Outcome done = co_await PutOperation::Execute(shard_, std::move(*task));
-    if (done.written) co_return RestoreOutcome::kRestored;
-    if (!done.replan) co_return Fail(done.written.error());
-  }
+  const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
+  if (!properties) co_return Fail(properties.error());
+  Result<WriteTask> task = MakeWriteTask(*shard_, key, *properties, {}, deadline);
+  if (!task) co_return Fail(std::move(task.error()));
+  task->mutation = std::exchange(*decision, {}).mutation;
+  // Buckets may ask for less, but the restore says what it has restored.
+  task->quorum.w = std::max(task->quorum.w, MajorityOf(task->quorum.n));
+  task->unavailable = shard_->view()->refuse_writes;
+  const PutOperation::Outcome done = co_await PutOperation::Execute(shard_, std::move(*task));
+  if (!done.written) co_return Fail(done.written.error());
+  co_return RestoreOutcome::kRestored;
+}
+
+Async<Result<RestoreDecision>> RestoredKeys::Decide(KeyPtr key, Bytes backed_up, RestoreTerms terms, bool dry_run,
+                                                    TimePoint deadline) {
+  const ReapGeneration reap_generation = shard_->generations.Of(key->partition);
+  const Result<Bytes> there = co_await Look(key, deadline);
+  if (!there) co_return Fail(there.error());
+  const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
+  if (!properties) co_return Fail(properties.error());
+  Result<RestoreDecision> decision = values_->DecideRestore(key, *there, std::move(backed_up), *properties, terms);
+  if (!decision || decision->outcome != RestoreOutcome::kDone || dry_run) co_return decision;
+  const Status written = co_await WriteAgain(key, {*there, reap_generation}, deadline);
+  if (!written) co_return Fail(written.error());
+  co_return decision;
 }
 
 bool RestoredKeys::AllOwnersAreUp(const PlacedKey& key) const {
@@ -71,7 +76,7 @@ Async<std::vector<bool>> RestoredKeys::RestoreAbsent(std::shared_ptr<const std::
   for (size_t i = 0; i < objects->size() && shard_->serving; ++i) {
     const PlacedKey& key = *(*objects)[i].key;
     if (!AllOwnersAreUp(key) || shard_->TypeOf(key.key)->consistent()) continue;
-    if (!shard_->CheckSiteTakesWrites(key.key.type)) continue;
+    if (!shard_->CheckSiteTakesWrites(key.key.type) || IsOversized(*shard_, (*objects)[i].object)) continue;
     std::optional<KeyLocks::Guard> guard = restoring_.TryAcquire(key.position);
     if (!guard) continue;
     guards.push_back(std::move(*guard));

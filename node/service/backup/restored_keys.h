@@ -19,6 +19,12 @@ struct BackedUpObject {
   uint64_t stamp = 0;     // As in peer::BackupRecord.
 };
 
+// Concurrent siblings can be several times the largest value. A restore keeps no second copy of such an object: it is
+// not written in a batch, and is read from the backup again if an attempt fails.
+inline bool IsOversized(const ShardContext& shard, std::string_view backed_up) {
+  return backed_up.size() > shard.config->object_bytes_max;
+}
+
 class RestoredKeys {
  public:
   // All outlive it. `coordinator`: of the same shard; it knows the buckets.
@@ -39,6 +45,9 @@ class RestoredKeys {
   static constexpr size_t kWaitingMax = 1024;
 
   bool AllOwnersAreUp(const PlacedKey& key) const;
+  // Looks what the owners have, and decides. The caller holds the key's lock.
+  Async<Result<RestoreDecision>> Decide(KeyPtr key, Bytes backed_up, RestoreTerms terms, bool dry_run,
+                                        TimePoint deadline);
   // An earlier write of this restore may have reached one owner only. kUnavailable: a majority does not have it now.
   Async<Status> WriteAgain(KeyPtr key, ObjectAtGeneration there, TimePoint deadline);
   // What the owners have, joined; empty: nothing.

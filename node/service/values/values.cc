@@ -11,12 +11,17 @@ void Values::OnView() {
   tables_.OnView();
 }
 
-Result<RestoreDecision> Values::DecideRestore(const KeyPtr& key, const Bytes& there, const Bytes& backed_up,
+// An object is moved from its decoding to its write. The other kinds are built anew from their elements.
+size_t Values::CopiesToRestore(const ObjectKey& key, std::string_view backed_up) {
+  return IsCrdt(backed_up) || redis::IsRedisKey(key) ? 6 : ValueRoom::kCopies;
+}
+
+Result<RestoreDecision> Values::DecideRestore(const KeyPtr& key, const Bytes& there, Bytes backed_up,
                                               const BucketProperties& properties, const RestoreTerms& terms) const {
   const std::optional<CrdtType>& type = properties.datatype;
   if (type && IsCrdt(backed_up)) return DecideCrdtRestore(shard_, key, there, backed_up, *type, terms);
   if (!type && !IsCrdt(backed_up))
-    return DecideObjectRestore(shard_, key, there, backed_up, properties.conflicts(), terms);
+    return DecideObjectRestore(shard_, key, there, std::move(backed_up), properties.conflicts(), terms);
   return Fail(Errc::kInvalidArgument, type ? "the backup has an object, but the bucket type holds counters or sets"
                                            : "the backup has a counter or set, but the bucket type holds objects");
 }

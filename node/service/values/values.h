@@ -40,8 +40,10 @@ class Values {
   LongSteps& long_steps() { return redis_.long_steps(); }
 
   // `there`: what the owners have, joined. kInvalidArgument: the bucket holds another kind of value than the backup.
-  Result<RestoreDecision> DecideRestore(const KeyPtr& key, const Bytes& there, const Bytes& backed_up,
+  Result<RestoreDecision> DecideRestore(const KeyPtr& key, const Bytes& there, Bytes backed_up,
                                         const BucketProperties& properties, const RestoreTerms& terms) const;
+  // How many times a restore has the encoded value in memory at once.
+  static size_t CopiesToRestore(const ObjectKey& key, std::string_view backed_up);
   // As RestoredKeys::Restore, in a consistent bucket type.
   auto RestoreByLeader(KeyPtr key, Bytes backed_up, const RestoreTerms& terms, bool dry_run, TimePoint deadline) const {
     return objects_.consistent().Restore(std::move(key), std::move(backed_up), terms, dry_run, deadline);

@@ -204,17 +204,16 @@ Status ObjectMutation::StampPutOfRedisKey(ActorId actor, const Object& before) {
   return {};
 }
 
-Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key, const Bytes& there,
-                                            const Bytes& backed_up, const ConflictRule& conflicts,
-                                            const RestoreTerms& terms) {
-  Result<Object> wanted = DecodeObject(backed_up);
+Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key, const Bytes& there, Bytes backed_up,
+                                            const ConflictRule& conflicts, const RestoreTerms& terms) {
+  Result<Object> wanted = DecodeObject(std::exchange(backed_up, {}));
   if (!wanted) return Fail(wanted.error());
   Result<Object> existing = there.empty() ? Object() : DecodeObject(there);
   if (!existing) return Fail(Errc::kUnavailable, existing.error().message);
   RestoredObject restored =
       redis::IsRedisKey(key->key) && conflicts == ConflictRule()
           ? redis::RestoreKey(*std::move(existing), *std::move(wanted), terms, shard->CorrectedWallTime())
-          : RestoreObject(*existing, *wanted, conflicts, terms);
+          : RestoreObject(*std::move(existing), *std::move(wanted), conflicts, terms);
   Bytes first_write = there.empty() ? EncodeObject(restored.object) : Bytes();
   return RestoreDecision{restored.outcome,
                          std::make_shared<RestoredObjectMutation>(shard, key, terms.actor, std::move(restored.object)),

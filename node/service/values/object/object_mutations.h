@@ -64,8 +64,7 @@ class ObjectMutation final : public Mutation {
 };
 
 // `there`: what the owners have, joined. See core/version/restored_object.h.
-Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key, const Bytes& there,
-                                            const Bytes& backed_up, const ConflictRule& conflicts,
-                                            const RestoreTerms& terms);
+Result<RestoreDecision> DecideObjectRestore(LocalShard* shard, const KeyPtr& key, const Bytes& there, Bytes backed_up,
+                                            const ConflictRule& conflicts, const RestoreTerms& terms);
 
 }  // namespace dynamo
