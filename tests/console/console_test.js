@@ -663,7 +663,7 @@ testEachWay('the ring shows who is down, and its page since when', async (url) =
   await until('only node3 is marked', async () => /^node3\s+down$/.test((await marked()).join()));
   await shootLightAndDark(page, 'ring-down');
   await page.getByRole('link', { name: 'node3' }).click();
-  assert.match(await fact(page, 'Down since'), /\d\d:\d\d:\d\d \(\d+ (s|min)\)/);
+  assert.match(await fact(page, 'Down since'), /\d\d:\d\d:\d\d GMT\S* \(\d+ (s|min)\)/);
   await shootLightAndDark(page, 'member-down');
   const id = page.url().split('/').at(-1);
   const metrics = await (await fetch(cluster.admin(1, '/metrics'))).text();

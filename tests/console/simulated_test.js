@@ -47,18 +47,25 @@ test('claims a majority only by an answer about the members that are silent now'
   await tab.context().close();
 });
 
-test('shows the window of the log of tables, with its holes', async () => {
+const day = (number) => Date.UTC(2027, 0, number, 12);
+
+/** A simulated cluster with tables, whose /backup-log is `log`. */
+function clusterWithLog(more) {
   const answers = simulatedCluster(4, 64);
   const topology = answers['/topology']();
   answers['/topology'] = () => ({ ...topology, types: [{ name: 'tables', policy: 'consistent', nVal: 3 }] });
-  const log = { url: 's3://backups/shop', days: 35, window: [], current: false, lagMs: 12_000, backlogBytes: 0 };
+  const log = { url: 's3://backups/shop', days: 35, window: [], current: false, lagMs: 12_000, error: '', ...more };
   answers['/backup-log'] = () => log;
+  return { answers, log };
+}
+
+test('shows the window of the log of tables, with its holes', async () => {
+  const { answers, log } = clusterWithLog();
   const tab = await open(await startServer(answers));
   const says = (text) => tab.locator('[data-key=log]', { hasText: text }).waitFor();
   const kinds = () => tab.locator('[data-key=log] td:first-child').allInnerTexts();
   await says('no base yet');
 
-  const day = (number) => Date.UTC(2027, 0, number, 12);
   log.window = [1, 3].map((first) => ({ earliestMs: day(first), latestMs: day(first + 1) }));
   await says('the next base');
   assert.deepEqual(await kinds(), ['Restorable', 'Hole', 'Restorable', 'Hole']);
@@ -66,6 +73,59 @@ test('shows the window of the log of tables, with its holes', async () => {
   await says('Keeps 35 days in s3://backups/shop · lag 7 s');
   assert.deepEqual(await kinds(), ['Restorable', 'Hole', 'Restorable']);
   await shoot(tab, 'log-of-tables');
+  await tab.context().close();
+});
+
+test('gives the times of the log with their zone, and links to the restore of a table', async () => {
+  const { answers } = clusterWithLog({ window: [{ earliestMs: day(1), latestMs: day(2) }], current: true });
+  const tab = await open(await startServer(answers), { timezoneId: 'Asia/Kolkata', locale: 'en-US' });
+  assert.equal(await tab.locator('[data-key=log] td').last().innerText(), 'Jan 2, 2027, 17:30:00 GMT+5:30');
+  await tab.getByRole('link', { name: 'How to restore' }).click();
+  const heading = tab.getByRole('heading', { name: 'Restore a table to a time' });
+  await until('the section is at the top', async () => Math.abs((await heading.boundingBox()).y) < 100);
+  await tab.context().close();
+});
+
+test('calls the times of a failing log restorable only if its destination has them', async () => {
+  const window = [{ earliestMs: day(1), latestMs: day(2) }];
+  const { answers } = clusterWithLog({ window, current: true, error: 'the round has failed' });
+  const url = await startServer(answers);
+  for (const [listing, kind, text] of [
+    [() => new Promise(() => {}), 'Unconfirmed', 'The log fails: the round has failed'],
+    [() => ({ log: window, logError: '' }), 'Restorable', 'The log fails: the round has failed'],
+    [() => ({ log: [], logError: '' }), 'Not restorable', 'No table can be restored: the destination has no log'],
+    [() => ({ log: [], logError: 'access denied' }), 'Not restorable', 'No table can be restored: access denied'],
+    [undefined, 'Unconfirmed', 'The destination cannot be read: not simulated'],
+  ]) {
+    answers['/backups'] = listing;
+    const tab = await open(url);
+    await tab.getByRole('cell', { name: kind, exact: true }).waitFor();
+    await see(tab, text);
+    await tab.context().close();
+  }
+});
+
+test('lists the jobs of all members newest first, with their times and tables', async () => {
+  const answers = simulatedCluster(4, 64);
+  const all = answers['/nodes/*/operations']();
+  const job = (id, type, number, more) => {
+    const times = { beganMs: day(number), endedMs: day(number) + 90_000 };
+    return { id, type, state: 'done', objects: 7, bytes: 900, gaps: [], url: 's3://backups/shop', ...times, ...more };
+  };
+  const table = { bucketType: 'tables', bucket: 'orders', as: 'orders-before' };
+  all.members[0].answer.operations = [job('a', 'backup', 1), job('b', 'restore', 4, table), job('c', 'backup', 2)];
+  all.members[2].answer.operations = [job('d', 'restore', 3, { bucketType: 'lww', bucket: 'k%C3%B6rbe' })];
+  all.members[3].answer.operations = [job('timeless', 'backup', 0, { beganMs: undefined, endedMs: undefined })];
+  answers['/nodes/*/operations'] = () => all;
+  const tab = await open(`${await startServer(answers)}#jobs`, { timezoneId: 'Europe/Berlin', locale: 'en-US' });
+  await see(tab, 'Ended');
+  const order = await tab.locator('.jobs li').evaluateAll((rows) => rows.map((row) => row.dataset.key));
+  assert.deepEqual(order, ['node1/b', 'node3/d', 'node1/c', 'node1/a', 'node4/timeless']);
+  await see(tab, 'Restore of the table orders as orders-before');
+  await see(tab, 'Restore of lww/körbe');
+  await see(tab, 'began Jan 4, 2027, 13:00:00 GMT+1 · took 90 s');
+  assert.doesNotMatch(await tab.locator('.jobs li').last().innerText(), /began|took/);
+  await shoot(tab, 'jobs');
   await tab.context().close();
 });
 

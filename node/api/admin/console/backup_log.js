@@ -2,21 +2,34 @@
 import { h, link } from './dom.js';
 import { bytes, momentOf, plural, seconds } from './text.js';
 
-function rowsOf({ window: intervals, current }) {
+/** `kind`: what the times of the window are called. `problem`: why they are not restorable. */
+function verdictOf({ error }, destination) {
+  if (!error) return { kind: 'Restorable' };
+  if (!destination) return { kind: 'Unconfirmed' };
+  if (destination.problem)
+    return { kind: 'Unconfirmed', problem: `The destination cannot be read: ${destination.problem.message}` };
+  if (destination.log.length > 0) return { kind: 'Restorable' };
+  const why = destination.logError || 'the destination has no log';
+  return { kind: 'Not restorable', problem: `No table can be restored: ${why}` };
+}
+
+function rowsOf({ window: intervals, current }, kind) {
   return intervals.flatMap(({ earliestMs, latestMs }, i) => {
     const next = intervals[i + 1];
     // Rounded inward, so that each second that is shown can be restored.
-    const rows = [['Restorable', momentOf(Math.min(earliestMs + 999, latestMs)), momentOf(latestMs)]];
+    const rows = [[kind, momentOf(Math.min(earliestMs + 999, latestMs)), momentOf(latestMs)]];
     if (next || !current)
       rows.push(['Hole', momentOf(latestMs), next ? momentOf(next.earliestMs + 999) : 'the next base']);
     return rows;
   });
 }
 
-export function logSection(log) {
+/** `log` and `destination`: as in `known`. */
+export function logSection(log, destination) {
   if (!log?.url) return null;
+  const { kind, problem } = verdictOf(log, destination);
   const row = (tag, cells) => h('tr', null, ...cells.map((cell) => h(tag, null, cell)));
-  const rows = rowsOf(log).map((cells) => row('td', cells));
+  const rows = rowsOf(log, kind).map((cells) => row('td', cells));
   const head = h('thead', null, row('th', ['Times', 'From', 'To']));
   const facts = [
     `Keeps ${plural(log.days, 'day')} in ${log.url}`,
@@ -32,8 +45,10 @@ export function logSection(log) {
       { class: 'soft' },
       facts.filter(Boolean).join(' · '),
       ' · ',
-      link('manual/backup/point-in-time-recovery', 'How to restore'),
+      link('manual/backup/restore-a-table-to-a-time', 'How to restore'),
     ),
+    problem && rows.length > 0 && h('p', { class: 'problem', role: 'alert' }, problem),
+    log.error ? h('p', { class: 'problem' }, `The log fails: ${log.error}`) : null,
     rows.length > 0
       ? h('div', { class: 'scroll' }, h('table', null, head, h('tbody', null, rows)))
       : h('p', null, 'The log has no base yet, so nothing can be restored.'),

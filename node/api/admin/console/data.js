@@ -10,6 +10,7 @@ export const known = {
   topology: null,
   sites: null, // As /sites; null: the cluster is no site, or this node cannot tell.
   log: null, // As /backup-log; null: the cluster has no tables, or this node cannot tell.
+  destination: null, // As /backups for the URL of the log, or {problem}; null: not read, or the log has no error.
   hasNoCluster: false,
   isRemoved: false, // This node was a member. The others no longer talk to it.
   figures: new Map(), // By node id: the last answer to /figures, with `slots`: what happened in each interval.
@@ -66,7 +67,18 @@ async function readSites() {
 
 async function readLog() {
   const hasTables = known.topology?.types.some(({ name }) => name === 'tables');
+  const hadError = Boolean(known.log?.error);
   known.log = hasTables ? await get('backup-log?lastSeen=true').catch(() => null) : null;
+  if (Boolean(known.log?.error) === hadError) return;
+  known.destination = null;
+  outdate(readDestination);
+}
+
+// The window of /backup-log is what the cluster has written, whether or not the destination still has it.
+async function readDestination(task) {
+  if (!known.log?.error) return;
+  const destination = await orProblem(null, () => get(`backups?url=${encodeURIComponent(known.log.url)}`));
+  if (!task.isOutdated) known.destination = destination;
 }
 
 async function readChange() {
@@ -255,6 +267,7 @@ const kReads = [
   { read: readFindings, everyMs: 5000 },
   { read: readSites, everyMs: 2000, views: ['overview'] },
   { read: readLog, everyMs: 2000, views: ['overview'] },
+  { read: readDestination, everyMs: 30_000, views: ['overview'] },
   { read: readFigures, everyMs: 5000, views: ['overview', 'ring', 'member'] },
   { read: readMetrics, everyMs: 3000, views: ['member'] },
   { read: readSafety, everyMs: 10_000, views: ['overview'] },

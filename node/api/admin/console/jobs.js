@@ -5,7 +5,7 @@ import { get, start } from './api.js';
 import { confirmed } from './dialog.js';
 import { mark } from './overview.js';
 import { nameOfChange, progressOf } from './ring.js';
-import { bytes, encode, list, momentOf, plural, whole } from './text.js';
+import { bytes, encode, list, momentOf, plural, seconds, visible, whole } from './text.js';
 
 const kTitles = {
   repair: 'Repair',
@@ -74,6 +74,24 @@ function detailsOf(operation) {
   };
 }
 
+/** What a restore is limited to. The names are percent-encoded. */
+function scopeText({ bucketType, bucket, key, as }) {
+  if (!bucketType) return '';
+  if (bucketType !== 'tables') return ` of ${[bucketType, bucket, key].filter(Boolean).map(visible).join('/')}`;
+  return bucket ? ` of the table ${bucket}${as ? ` as ${as}` : ''}` : ' of all tables';
+}
+
+const titleOf = (operation) =>
+  (operation.dryRun ? 'Dry run of a restore' : (kTitles[operation.type] ?? operation.type)) + scopeText(operation);
+
+const timesOf = ({ beganMs, endedMs }) => [
+  beganMs > 0 && `began ${momentOf(beganMs)}`,
+  endedMs > 0 && `took ${seconds(Math.max(0, endedMs - beganMs) / 1000)}`,
+];
+
+/** Jobs whose member reports no times come last, in the reverse order of that member's list. */
+const newestFirst = (jobs) => jobs.toReversed().sort((a, b) => (b.operation.beganMs ?? 0) - (a.operation.beganMs ?? 0));
+
 function jobRow({ node, nodeID, operation }, changed) {
   const { part, text, but, problem, trouble } = detailsOf(operation);
   const running = operation.state === 'running';
@@ -86,7 +104,7 @@ function jobRow({ node, nodeID, operation }, changed) {
       'p',
       null,
       mark(level),
-      h('strong', null, operation.dryRun ? 'Dry run of a restore' : (kTitles[operation.type] ?? operation.type)),
+      h('strong', null, titleOf(operation)),
       ` on ${node}, `,
       operation.state,
       fallsShort && `, but ${but}`,
@@ -95,7 +113,7 @@ function jobRow({ node, nodeID, operation }, changed) {
         h('button', { class: 'quiet', onclick: () => cancel(node, nodeID, operation.id, changed) }, 'Cancel'),
     ),
     running && bar(part, 'wide'),
-    h('p', { class: 'soft' }, text.filter(Boolean).join(' · ')),
+    h('p', { class: 'soft' }, [...timesOf(operation), ...text].filter(Boolean).join(' · ')),
     problem && h('p', { class: 'problem' }, problem),
   );
 }
@@ -115,9 +133,9 @@ function gapsView(isIdle) {
 }
 
 export function jobsView(_, changed) {
-  const operations = known.jobs?.operations ?? [];
+  const operations = newestFirst(known.jobs?.operations ?? []);
   const running = operations.filter(({ operation }) => operation.state === 'running');
-  const ended = operations.filter(({ operation }) => operation.state !== 'running').toReversed();
+  const ended = operations.filter(({ operation }) => operation.state !== 'running');
   const change = known.topology?.change;
   const jobs = (title, all) =>
     all.length > 0 &&

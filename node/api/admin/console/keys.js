@@ -16,6 +16,7 @@ import {
   encodeBytes,
   list,
   micros,
+  momentOf,
   plural,
   readableTextOf,
   seconds,
@@ -478,7 +479,7 @@ function siblingView(sibling, names, among, changed) {
     shortHeaderText(headers.get('Content-Type') ?? ''),
     encoding ? `stored as ${shortHeaderText(encoding)} in ${bytes(body.length)}` : bytes(body.length),
     encoding && (sibling.decoded ? 'decoded, perhaps only its beginning' : 'shown without decoding'),
-    modified && new Date(modified).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' }),
+    modified && momentOf(Date.parse(modified)),
   ];
   return h(
     'article',

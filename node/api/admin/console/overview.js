@@ -230,6 +230,6 @@ export function overviewView(_, changed) {
     membersTable(members),
     newcomersView(),
     sitesTable(known.sites),
-    logSection(known.log),
+    logSection(known.log, known.destination),
   );
 }

@@ -2,7 +2,19 @@
 // with '%' is a stored name: see node/core/redis/key_name.h.
 import { h, lazily, tableHead } from './dom.js';
 import { byName, get, jsonOf, requestKey } from './api.js';
-import { bytes, bytesOf, encode, plural, seconds, textOf, valueText, visible, visibleText, whole } from './text.js';
+import {
+  bytes,
+  bytesOf,
+  encode,
+  momentOf,
+  plural,
+  seconds,
+  textOf,
+  valueText,
+  visible,
+  visibleText,
+  whole,
+} from './text.js';
 
 const kItemsMost = 1000; // Fields or members, on the screen.
 const kItemBytesMost = 1000;
@@ -62,8 +74,9 @@ export function itemLabel(text, print = visible) {
 function lifeText({ ttlMs, expiresAtMs }, readAt) {
   if (ttlMs === undefined) return 'Does not expire.';
   const left = (ttlMs - (Date.now() - readAt)) / 1000;
-  const at = new Date(expiresAtMs).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
-  if (at === 'Invalid Date') return `Time to live: ${whole(left / 86_400)} days.`;
+  const isBeyondDates = Number.isNaN(new Date(expiresAtMs).getTime());
+  if (isBeyondDates) return `Time to live: ${whole(left / 86_400)} days.`;
+  const at = momentOf(expiresAtMs);
   if (left <= 0) return `Its time to live ended at ${at}.`;
   return `Time to live: ${seconds(left)}, until ${at}.`;
 }
