@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/core/table/fence.h"
+#include "node/core/table/followers.h"
 #include "node/core/table/indexes.h"
 
 namespace dynamo::table {
@@ -75,11 +76,13 @@ struct Written {
   Item attributes = {};  // Those that were asked for.
   uint32_t units = 0;
   std::vector<IndexUnits> indexes = {};
-  std::optional<Stamp> prepared = {};   // Of the lock.
-  std::optional<WallMicros> time = {};  // Of a prepared write to a global table (rule G1).
+  std::optional<Stamp> prepared = {};     // Of the lock.
+  std::optional<WallMicros> time = {};    // Of a prepared write to a global table (rule G1).
+  std::optional<uint64_t> pause_us = {};  // For which the client's answer waits (rule F8).
 
+  Duration pause() const { return std::min(Duration(pause_us.value_or(0)), WriterPace::kPauseMax); }
   static auto Fields(auto& self) {
-    return std::tie(self.outcome, self.attributes, self.units, self.indexes, self.prepared, self.time);
+    return std::tie(self.outcome, self.attributes, self.units, self.indexes, self.prepared, self.time, self.pause_us);
   }
 };
 
@@ -220,6 +223,12 @@ struct Record {
 
   static auto Fields(auto& self) { return std::tie(self.key, self.value, self.version, self.written_us); }
 };
+
+inline uint64_t BytesOfValues(const std::vector<Record>& records) {
+  uint64_t bytes = 0;
+  for (const Record& record : records) bytes += record.value.size();
+  return bytes;
+}
 
 struct Records {
   std::vector<Record> records;

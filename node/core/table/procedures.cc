@@ -166,6 +166,28 @@ class ProcedureRun {
       return Fail({Errc::kUnavailable, "this site is drained: write to the table at another site", Effect::kNone});
     if (replica_ && surroundings_->site_is_removed && write.kind != Kind::kCheck) {
       return Fail(
+    Result<PlannedWrite> planned = PlanChange(std::move(write), key);
+    if (!planned || !planned->change || surroundings_->followers == nullptr) return planned;
+    const Duration pause = surroundings_->followers->PauseFor(Followed(*planned->change), surroundings_->steady_now);
+    if (pause > Duration(0)) planned->written.pause_us = pause.count();
+    return planned;
+  }
+
+  FollowedWrite Followed(const ItemChange& change) const {
+    const uint64_t whole = change.key.size() + change.item.size();
+    FollowedWrite write{schema_.id, partition()};
+    if (!change.relayed.empty()) write.in_feed = Encode(change.relayed).size();
+    if (fence_.Logs()) {
+      write.in_feed += whole;
+      write.in_log = write.in_feed;
+    } else if (!change.relayed.empty()) {
+      write.in_feed += NeededBy(change.relayed, change.item).size();
+    }
+    if (change.replicated) write.in_outbox = whole;
+    return write;
+  }
+
+  Result<PlannedWrite> PlanChange(WriteItem write, size_t key) {
           {Errc::kUnavailable,
            "another site has removed this one, so writes to the table would not reach it: see dynamoctl site status",
            Effect::kNone});

@@ -21,7 +21,11 @@ struct Surroundings {
   LockWaiters* waiters = nullptr;                        // May be nullptr.
   std::function<bool(uint32_t partition)> is_full = {};  // No majority of its owners has space. May be empty.
 
-  bool sweeps_wait = false;  // Tasks have used up their share of this node's time.
+  bool reserve_is_low = false;  // At too many owners of the partition. Deletions that no client awaits then wait.
+  bool sweeps_wait = false;     // Tasks have used up their share of this node's time.
+
+  Followers* followers = nullptr;  // nullptr: none is behind.
+  TimePoint steady_now{};          // For them.
 
   uint64_t backlog_max = UINT64_MAX;  // For a reader of the feed (rule R9).
 

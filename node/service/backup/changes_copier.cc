@@ -13,6 +13,8 @@ namespace dynamo {
 namespace {
 
 constexpr size_t kFeedPagesAtOnce = 16;
+// A page waits for a step, which may write a megabyte. So the pages of few partitions are large.
+constexpr size_t kFeedBytesAtOnce = kFeedPagesAtOnce * table::kSmallPageBytes;
 constexpr size_t kChangesFileBytes = 4u << 20;  // Compressed.
 
 // Collects changes in blocks, and the blocks in one file after another.
@@ -65,14 +67,18 @@ class PieceReader {
  public:
   PieceReader(const table::Layout& layout, uint64_t reader, const peer::FeedPiece& wanted)
       : reader_(reader), wanted_(wanted), copied_(wanted), logged_bytes_(wanted.logged_bytes()) {
-    left_ = {.bucket = layout.Bucket(table::BucketKind::kFeeds), .bytes_max = table::kSmallPageBytes};
+    left_ = {.bucket = layout.Bucket(table::BucketKind::kFeeds)};
     left_.KeepAfter(table::EndOfVersion(layout, wanted.partition(), wanted.after()));
     left_.KeepThrough(table::EndOfVersion(layout, wanted.partition(), wanted.through()));
     copied_.set_through(wanted.after());
     copied_.clear_closed();
   }
 
-  const table::Range& left() const { return left_; }
+  table::Range NextPage(size_t bytes_max) const {
+    table::Range page = left_;
+    page.bytes_max = std::min(page.bytes_max, bytes_max);
+    return page;
+  }
   // Ends with the last version of which all entries were read.
   const peer::FeedPiece& copied() const { return copied_; }
   bool is_done() const { return copied_.through() == wanted_.through(); }
@@ -109,6 +115,13 @@ class PieceReader {
   table::Range left_;
 };
 
+std::vector<PartitionId> PartitionsOf(const std::deque<PieceReader*>& pieces) {
+  std::vector<PartitionId> partitions;
+  partitions.reserve(pieces.size());
+  for (const PieceReader* piece : pieces) partitions.push_back(piece->copied().partition());
+  return partitions;
+}
+
 }  // namespace
 
 Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request) {
@@ -133,15 +146,19 @@ Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request
   ChangesWriter writer(*storage, request.name());
   do {
     std::vector<Async<Result<table::FenceAndPage>>> reads;
-    while (reads.size() < std::min(kFeedPagesAtOnce, waiting.size()))
-      reads.push_back(calls_->ReadWithFence(waiting[reads.size()]->left()));
+    const size_t pages = std::min(kFeedPagesAtOnce, waiting.size());
+    while (reads.size() < pages)
+      reads.push_back(calls_->ReadWithFence(waiting[reads.size()]->NextPage(kFeedBytesAtOnce / pages)));
+    uint64_t bytes = 0;
     for (Result<table::FenceAndPage>& page : co_await AwaitAll(shard.env.scope, std::move(reads))) {
       PieceReader* const piece = waiting.front();
       waiting.pop_front();
+      if (page) bytes += table::BytesOfValues(page->page.records);
       const Status added = page ? piece->AddPage(*std::move(page), &writer) : Fail(page.error());
       if (!added) copied.set_error(fmt::format("partition {}: {}", piece->copied().partition(), added.error().message));
       if (added && !piece->is_done()) waiting.push_back(piece);
     }
+    calls_->OnLogProgress(bytes, PartitionsOf(waiting));
     if (shard.Now() >= until) waiting.clear();
     if (!writer.is_full() && !waiting.empty()) continue;
     if (Status put = co_await writer.EndFile(&copied); !put) co_return Fail(std::move(put.error()));

@@ -129,7 +129,8 @@ Async<> BatchSender::AwaitTurnToWalk() {
 }
 
 // Any owner's entries will do, because they never change, and their positions show a gap.
-Async<Result<size_t>> BatchSender::ListOutbox(TablePtr table, ReadBatch* read, std::vector<KeyName>* keys) {
+Async<Result<BatchSender::Listed>> BatchSender::ListOutbox(TablePtr table, ReadBatch* read,
+                                                           std::vector<KeyName>* keys) {
   const Layout& layout = table->layout;
   uint64_t position = read->known->through;
   Range range = RangeWithPrefix(layout.RecordOf(outbox_->self, outbox_->partition));
@@ -140,19 +141,28 @@ Async<Result<size_t>> BatchSender::ListOutbox(TablePtr table, ReadBatch* read, s
       (co_await context_->calls->Run(CallOnRange(std::move(range), Look(), peer::GroupCall::LEADER_READ)))
           .and_then(Decode<Records>);
   if (!page) co_return Fail(page.error());
-  size_t bytes = 0;
+  Listed listed;
+  const WallMicros now = shard_->CorrectedWallTime();
   for (const Record& record : page->records) {
     Result<OutboxEntry> entry = Decode<OutboxEntry>(record.value);
     if (!entry) co_return Fail(std::move(entry.error()));
     position += entry->length();
     const size_t more = entry->key.size() + entry->item_bytes;
     if (record.key != layout.OutboxEntry(outbox_->self, outbox_->partition, position).key) break;
-    if (bytes > 0 && bytes + more > kOutboxBatchBytes) break;
-    bytes += more;
+    if (listed.bytes > 0 && listed.bytes + more > kOutboxBatchBytes) break;
+    listed.bytes += more;
+    listed.age = Duration(now - std::min(now, record.written_us));
     keys->push_back({layout.Bucket(table->schema(), nullptr), std::move(entry->key)});
     read->ends.push_back(position);
   }
-  co_return bytes;
+  co_return listed;
+}
+
+void BatchSender::ReportPace(const Sent& sent) const {
+  constexpr Duration kBehindAfter = std::chrono::seconds(2);
+  Followers& followers = context_->calls->followers();
+  if (sent.listed.age < kBehindAfter) return followers.OnReplicaProgress(sent.table, receiver_, sent.listed.bytes);
+  followers.Replica(sent.table, receiver_).OnBehind(sent.listed.bytes, shard_->Now());
 }
 
 Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
@@ -161,12 +171,12 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   const bool has_page = room.has_value();
   ReadBatch read{outbox_->self, receiver_, kOutboxBatchBytes, hashes_, known_};
   std::vector<KeyName> keys;
-  Result<size_t> bytes = 0;
+  Result<Listed> listed = Listed();
   if (known_ && known_->through < outbox_->end && (may_walk_ || known_->proved) && !has_failed_)
-    bytes = co_await ListOutbox(table, &read, &keys);
-  if (!bytes) co_return Fail(std::move(bytes.error()));
+    listed = co_await ListOutbox(table, &read, &keys);
+  if (!listed) co_return Fail(std::move(listed.error()));
   if (!room) {
-    const size_t wanted = std::max(*bytes, std::exchange(room_wanted_, 0));
+    const size_t wanted = std::max(listed->bytes, std::exchange(room_wanted_, 0));
     Result<ValueRoom::Share> share =
         co_await context_->RoomOf(site_).Await(wanted, shard_->Now() + shard_->config->site_timeout);
     if (!share) co_return Fail(std::move(share.error()));
@@ -197,9 +207,10 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   if (!was_probing && !DiffersInPositions(batch.mark, known_))
     co_return has_leave_to_walk ? Job::kNoPause : may_walk_ ? 2 * LeaderJob::kSoon : Job::kUntilWoken;
 
-  const Sent sent{++sent_, batch.mark, batch.entries.size(), has_page, batch.page.has_value()};
+  const Sent sent{++sent_, batch.mark,        batch.entries.size(), has_page, batch.page.has_value(),
+                  *listed, table->schema().id};
   if (has_page) unpaid_walk_bytes_ += batch.page ? batch.page->bytes : reply->size();
-  const bool has_backlog = read.ends.size() == keys_max_ || 2 * *bytes > kOutboxBatchBytes;
+  const bool has_backlog = read.ends.size() == keys_max_ || 2 * listed->bytes > kOutboxBatchBytes;
   batch.opens_term = opens_term_;
   holds_ = has_page || has_failed_ || !known_;
   known_ = batch.mark;
@@ -245,6 +256,7 @@ void BatchSender::OnAnswer(const Sent& sent, const Arrived& arrived) {
   for (; !samples_.empty() && OwnWritesIn(answered_) >= samples_.front().last_own; samples_.pop_front())
     through_ = std::max(through_, samples_.front().time);
   counters_.sent.Add(sent.entries);
+  ReportPace(sent);
   if (sent.has_page) counters_.walked.Add();
   if (sent.has_page && !sent.has_hash && sent.entries > 0) hashes_ = 2 * arrived.stored < sent.entries;
   opens_term_ = false;

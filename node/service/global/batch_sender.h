@@ -55,11 +55,18 @@ class BatchSender {
     uint64_t last_own = 0;
   };
   // What is known of a batch while it travels.
+  // The entries of the outbox that a batch has.
+  struct Listed {
+    size_t bytes = 0;  // Of their keys and items.
+    Duration age{0};   // Of the last one.
+  };
   struct Sent {
     uint64_t number = 0;
     Mark mark;
     size_t entries = 0;
     bool has_page = false, has_hash = false;
+    Listed listed;
+    uint64_t table = 0;
   };
 
   bool works() const;
@@ -68,7 +75,8 @@ class BatchSender {
   Async<Status> StoreCursor(TablePtr table);
   Async<Result<Duration>> SendNext(TablePtr table);
   // Adds the keys that follow the known mark to the call, and returns the size of their items. Both outlive the call.
-  Async<Result<size_t>> ListOutbox(TablePtr table, ReadBatch* read, std::vector<KeyName>* keys);
+  Async<Result<Listed>> ListOutbox(TablePtr table, ReadBatch* read, std::vector<KeyName>* keys);
+  void ReportPace(const Sent& sent) const;
   Async<> AwaitTurnToWalk();
   Async<> AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, ValueRoom::Share room);
   void OnAnswer(const Sent& sent, const Arrived& arrived);

@@ -231,7 +231,10 @@ Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem writ
   consistent::Call call = CallOfWrite(*std::move(name), write, deadline);
   Item().swap(write.item);
   // A change that is sent just before its deadline would have an unknown outcome.
-  co_return co_await RunWrite(catalog, std::move(table), std::move(call), catalog->calls()->ShortlyBefore(deadline));
+  Result<Written> written =
+      co_await RunWrite(catalog, std::move(table), std::move(call), catalog->calls()->ShortlyBefore(deadline));
+  if (written && written->pause_us) co_await catalog->calls()->PauseWriter(written->pause(), deadline);
+  co_return written;
 }
 
 Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent,

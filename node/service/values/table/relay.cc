@@ -8,6 +8,11 @@ constexpr size_t kEntriesBetweenCursors = 64, kSecondsBetweenCursors = 5;
 constexpr Duration kParkedAfter = std::chrono::seconds(2);
 constexpr size_t kAllTailBytesMax = 1u << 20;
 
+bool IsOnlyForTheLog(std::string_view encoded) {
+  const Result<FeedEntry> entry = Decode<FeedEntry>(encoded);
+  return entry && entry->changes.empty();
+}
+
 }  // namespace
 
 void Relay::OnStepDecided(std::string_view writes) {
@@ -25,11 +30,13 @@ bool Relay::AddToTail(std::string_view writes) {
     // The relay of a former leader may park changes.
     if (KindOf(listed.name.bucket) == BucketKind::kParked) return false;
     if (KindOf(listed.name.bucket) != BucketKind::kFeeds || !listed.header.has_value) continue;
-    const size_t bytes = sizeof(Record) + listed.object.size();
-    if (tail_bytes_ + bytes > kSmallPageBytes || *all_tail_bytes_ + bytes > kAllTailBytesMax) return false;
     Result<Object> entry = DecodeObject(listed.object);
     if (!entry) return false;
     Sibling& value = entry->siblings.front();
+    // An entry for the log alone only moves the cursor. Kept whole, those of a busy table would crowd out all others.
+    if (IsOnlyForTheLog(value.content.value)) Encode(FeedEntry()).swap(value.content.value);
+    const size_t bytes = sizeof(Record) + listed.name.key.size() + value.content.value.size();
+    if (tail_bytes_ + bytes > kSmallPageBytes || *all_tail_bytes_ + bytes > kAllTailBytesMax) return false;
     tail_.push_back(
         {std::move(listed.name.key), std::move(value.content.value), entry->timestamp, value.last_modified_us});
     tail_bytes_ += bytes;
@@ -126,8 +133,9 @@ Async<Result<Duration>> Relay::Turn() {
     next = batch->next;
     delivered_ = std::move(through);
   }
-  records.clear();
   has_backlog_ = page->through.has_value();
+  ReportPace(records);
+  records.clear();
   if (!has_backlog_) oldest_us_ = 0;
   if (std::exchange(store_due_, false) || unstored_ >= kEntriesBetweenCursors) {
     if (Status stored = co_await StoreCursor(); !stored) co_return Fail(std::move(stored.error()));
@@ -135,6 +143,11 @@ Async<Result<Duration>> Relay::Turn() {
   if (!parked_.empty()) co_await DrainQueues();
   if (!has_backlog_) followed_term_ = term;
   co_return has_backlog_ ? Job::kNoPause : Job::kUntilWoken;
+}
+
+void Relay::ReportPace(const std::vector<Record>& passed) {
+  if (!has_backlog_) return calls_->followers().OnRelayCaughtUp(partition_);
+  calls_->followers().Relay(partition_).OnBehind(BytesOfValues(passed), calls_->shard()->Now());
 }
 
 Async<Status> Relay::DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes through) {

@@ -52,6 +52,7 @@ class Relay {
   Async<Result<Records>> ReadFeed(Range feed);
   Range FeedAfter(const Bytes& key) const;
   void Adopt(const Fence& fence);
+  void ReportPace(const std::vector<Record>& passed);
   // `through`: the last entry that the batch completes, or an earlier one.
   Async<Status> DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes through);
   Async<Status> StoreCursor();

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "node/env/async/shard_call.h"
 #include "node/env/async/task_group.h"
 
@@ -19,6 +21,27 @@ Async<consistent::Reply> TableCalls::Run(consistent::Call call) {
   ShardWork<consistent::Reply> work = [there, call = std::move(call)]() mutable { return there->Run(std::move(call)); };
   co_return co_await CallShard<consistent::Reply>(shard_->env, there->shard_->env, index, deadline + kShardGrace,
                                                   std::move(work));
+}
+
+void TableCalls::OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished) {
+  std::set<ShardIndex> behind;
+  for (const PartitionId partition : unfinished) behind.insert(shard_->ShardOf(partition));
+  for (ShardIndex index = 0; index < shard_->env.link->count(); ++index) {
+    TableCalls* const there = of_shard_(index);
+    if (behind.contains(index)) {
+      const uint64_t share = bytes / behind.size();
+      shard_->env.link->Post(index, [there, share] { there->followers_.Log().OnBehind(share, there->shard_->Now()); });
+    } else {
+      shard_->env.link->Post(index, [there] { there->followers_.Log().OnCaughtUp(); });
+    }
+  }
+}
+
+Async<> TableCalls::PauseWriter(Duration pause, TimePoint deadline) {
+  pause = std::min(pause, ShortlyBefore(deadline) - shard_->Now());
+  if (pause <= Duration(0)) co_return;
+  paused_ms_.Add(static_cast<uint64_t>(std::chrono::round<std::chrono::milliseconds>(pause).count()));
+  co_await shard_->env.Sleep(pause, Phase::kQueue);
 }
 
 Async<Result<KeyLocks::Guard>> TableCalls::AwaitTurnIn(PartitionId partition, TimePoint deadline) {

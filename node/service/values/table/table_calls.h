@@ -69,6 +69,12 @@ class TableCalls {
   Layout layout() const { return Layout(shard_->topology().partitions); }
   std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({kTablesType, partition}); }
 
+  Followers& followers() { return followers_; }
+  // Tells all shards that the log has passed these bytes, and which partitions it has yet to finish.
+  void OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished);
+  // Waits before the answer to a write, but not until the deadline (rule F8).
+  Async<> PauseWriter(Duration pause, TimePoint deadline);
+
   // As far as the failure detector tells.
   bool HasMajority(PartitionId partition) const;
 
@@ -119,6 +125,10 @@ class TableCalls {
   LocalShard* shard_;
   consistent::Groups* groups_;
   std::function<TableCalls*(ShardIndex)> of_shard_;
+  Followers followers_;
+  Counter& paused_ms_ = shard_->env.metrics->counter(
+      "dynamo_table_writers_paused_milliseconds_total",
+      "Time for which answers to writes have waited, because an index, a stream, the log or a replica was behind.");
   size_t deliveries_ = 0;
   std::deque<Scope::Ticket> waiting_relays_;
   KeyLocks turns_{shard_->env.scope, shard_->config->key_waiters_max};

@@ -148,6 +148,7 @@ void Tables::Review() {
     oldest = std::max(oldest, jobs.locks.age());
   }
   parts_->backlog.Review();
+  parts_->calls.followers().Review(shard_->Now());
   parts_->parked.Set(parked);
   parts_->lock_age.Set(std::chrono::duration_cast<std::chrono::seconds>(oldest).count());
   parts_->delay.Set(std::chrono::duration_cast<std::chrono::seconds>(longest).count());
@@ -188,6 +189,11 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
   if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
   if (surroundings.added_lock && jobs != nullptr) jobs->locks.OnLocked();
+  surroundings.steady_now = shard_->Now();
+  // A coordinator of release 0.3.0 takes an answer with a pause for malformed.
+  if (parts_->calls.followers().MayBeBehind(surroundings.steady_now) &&
+      CheckMembersSupport(*shard_->view(), kRelease040Version, "pauses of writers"))
+    surroundings.followers = &parts_->calls.followers();
   if (auto* const probed = surroundings.probed_prefix ? parts_->JobsOf(*surroundings.probed_prefix) : nullptr)
     probed->relay.StoreCursorSoon();
   if (surroundings.added_tasks && parts_->tasks) parts_->tasks->OnTasksAdded();
@@ -349,6 +355,7 @@ Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes key, Byte
                                  : std::move(object);
   if (!item) co_return fail(item.error());
   if (!MeasureItem(*item)) co_return fail(NestedTooDeeply());
+  if (written) co_await parts_->calls.PauseWriter(written->pause(), deadline);
   WriteItem write{WriteItem::Kind::kRestore, *std::move(item)};
   if (stamp != 0) write.replayed = {stamp, deletes};
   const Result<Written> written = co_await WriteOne(&parts_->catalog, *table, std::move(write), deadline);
@@ -361,7 +368,15 @@ Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes key, Byte
 // ---- Transactions and streams
 
 Async<Result<Transacted>> Tables::Transact(std::vector<TableWrite> writes, Bytes token, TimePoint deadline) {
-  return RunTransaction(&parts_->catalog, std::move(writes), std::move(token), deadline);
+  Result<Transacted> transacted =
+      co_await RunTransaction(&parts_->catalog, std::move(writes), std::move(token), deadline);
+  if (!transacted) co_return transacted;
+  Duration pause{0};
+  for (const Result<Written>& written : transacted->writes) {
+    if (written) pause = std::max(pause, written->pause());
+  }
+  co_await parts_->calls.PauseWriter(pause, deadline);
+  co_return transacted;
 }
 
 Async<Result<std::vector<std::optional<Got>>>> Tables::GetTogether(std::vector<TableGet> gets, size_t bytes_max,

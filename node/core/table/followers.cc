@@ -1,0 +1,64 @@
+#include "node/core/table/followers.h"
+
+#include <algorithm>
+
+namespace dynamo::table {
+namespace {
+
+using FractionalSeconds = std::chrono::duration<double>;
+
+// The follower's pace is the mean of about this time.
+constexpr double kMeasuredSeconds = 2;
+
+}  // namespace
+
+void WriterPace::OnBehind(uint64_t bytes, TimePoint now) {
+  // The time that the first bytes have taken is unknown.
+  if (!IsBehind(now)) {
+    *this = {};
+    behind_at_ = now;
+    return;
+  }
+  if (seconds_ > kMeasuredSeconds) {
+    bytes_ /= 2;
+    seconds_ /= 2;
+  }
+  bytes_ += static_cast<double>(bytes + std::exchange(unmeasured_bytes_, 0));
+  seconds_ += FractionalSeconds(now - *behind_at_).count();
+  behind_at_ = now;
+  // A table that has not used its share leaves it to the others.
+  std::erase_if(used_until_, [now](const auto& table) { return table.second < now; });
+  busy_tables_ = std::max<size_t>(used_until_.size(), 1);
+}
+
+Duration WriterPace::PauseFor(uint64_t table, uint64_t bytes, TimePoint now) {
+  if (bytes == 0 || !IsBehind(now) || seconds_ == 0) return {};
+  TimePoint& used_until = used_until_[table];
+  const double share = bytes_ / seconds_ / 2 / static_cast<double>(busy_tables_);
+  const FractionalSeconds takes(static_cast<double>(bytes) / std::max(share, kBytesPerSecondMin));
+  const TimePoint begins = std::max(used_until, now);
+  used_until = std::min(begins + std::chrono::duration_cast<Duration>(takes), now + kBurst + kPauseMax);
+  return std::max(begins - now - kBurst, Duration(0));
+}
+
+void Followers::Review(TimePoint now) {
+  const auto is_current = [now](const auto& follower) { return !follower.second.IsBehind(now); };
+  std::erase_if(relays_, is_current);
+  std::erase_if(replicas_, is_current);
+}
+
+Duration Followers::PauseFor(const FollowedWrite& write, TimePoint now) {
+  Duration pause = log_.PauseFor(write.table, write.in_log, now);
+  if (const auto relay = relays_.find(write.partition); relay != relays_.end())
+    pause = std::max(pause, relay->second.PauseFor(write.table, write.in_feed, now));
+  for (auto at = replicas_.lower_bound({write.table, 0}); at != replicas_.end() && at->first.first == write.table; ++at)
+    pause = std::max(pause, at->second.PauseFor(write.table, write.in_outbox, now));
+  return pause;
+}
+
+void Followers::OnReplicaProgress(uint64_t table, uint64_t receiver, uint64_t bytes) {
+  if (const auto replica = replicas_.find({table, receiver}); replica != replicas_.end())
+    replica->second.OnProgress(bytes);
+}
+
+}  // namespace dynamo::table

@@ -1,0 +1,76 @@
+// Slows down the writers of a table while something that follows its writes is behind: the relay to indexes and
+// streams, the log, or a replica at another site (docs/dev/tables.md).
+//
+// No write is refused. Its answer waits, so that the writers together go at half the pace of the follower.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "common/base/time.h"
+
+namespace dynamo::table {
+
+// The pace that one follower sets.
+class WriterPace {
+ public:
+  // A follower without progress for so long has a destination that is down, which slows no writer.
+  static constexpr Duration kSilenceMax = std::chrono::seconds(3);
+  static constexpr Duration kPauseMax = std::chrono::seconds(2);
+  // A table may be so far ahead of its pace without a pause.
+  static constexpr Duration kBurst = std::chrono::milliseconds(100);
+  // Each table may write so much, however slow the follower is.
+  static constexpr double kBytesPerSecondMin = 128 << 10;
+
+  // The follower has passed these bytes, and is behind.
+  void OnBehind(uint64_t bytes, TimePoint now);
+  // It has passed bytes of another partition, in which it is not behind.
+  void OnProgress(uint64_t bytes) { unmeasured_bytes_ += bytes; }
+  void OnCaughtUp() { *this = {}; }
+
+  bool IsBehind(TimePoint now) const { return behind_at_ && now < *behind_at_ + kSilenceMax; }
+  // Counts a write of the table, and returns how long its answer waits.
+  Duration PauseFor(uint64_t table, uint64_t bytes, TimePoint now);
+
+ private:
+  std::optional<TimePoint> behind_at_;
+  uint64_t unmeasured_bytes_ = 0;
+  double bytes_ = 0, seconds_ = 0;  // The follower's recent progress.
+  // For each table that writes: until when its writes so far have used its share.
+  std::map<uint64_t, TimePoint> used_until_;
+  size_t busy_tables_ = 1;
+};
+
+// What a write leaves for the followers, in bytes.
+struct FollowedWrite {
+  uint64_t table = 0;
+  uint32_t partition = 0;
+  uint64_t in_feed = 0, in_log = 0, in_outbox = 0;
+};
+
+// Those of one shard.
+class Followers {
+ public:
+  WriterPace& Relay(uint32_t partition) { return relays_[partition]; }
+  WriterPace& Log() { return log_; }
+  WriterPace& Replica(uint64_t table, uint64_t receiver) { return replicas_[{table, receiver}]; }
+
+  // Drops the followers that are not behind. Call it once a second.
+  void Review(TimePoint now);
+  bool MayBeBehind(TimePoint now) const { return !relays_.empty() || !replicas_.empty() || log_.IsBehind(now); }
+  // The slowest follower of the write decides.
+  Duration PauseFor(const FollowedWrite& write, TimePoint now);
+
+  void OnRelayCaughtUp(uint32_t partition) { relays_.erase(partition); }
+  // As WriterPace::OnProgress.
+  void OnReplicaProgress(uint64_t table, uint64_t receiver, uint64_t bytes);
+
+ private:
+  std::map<uint32_t, WriterPace> relays_;
+  WriterPace log_;
+  std::map<std::pair<uint64_t, uint64_t>, WriterPace> replicas_;
+};
+
+}  // namespace dynamo::table

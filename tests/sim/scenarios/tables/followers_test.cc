@@ -1,0 +1,65 @@
+// Writers that outrun the log or an index are slowed down.
+#include "tests/sim/scenarios/tables/logged_cluster.h"
+
+namespace dynamo::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Clients that write large items to one partition key, each after the answer to its last one.
+class BulkLoad {
+ public:
+  BulkLoad(OrdersCluster* cluster, int clients, size_t item_bytes) {
+    for (int client = 0; client < clients; ++client)
+      cluster->node(cluster->at).scope(0).Spawn(KeepWriting(cluster, client, item_bytes, state_));
+  }
+  ~BulkLoad() { state_->is_over = true; }
+  BulkLoad(const BulkLoad&) = delete;
+  BulkLoad& operator=(const BulkLoad&) = delete;
+
+  int refused() const { return state_->refused; }
+
+ private:
+  struct State {
+    bool is_over = false;
+    int refused = 0;
+    Rng rng{1};
+  };
+
+  static Async<> KeepWriting(OrdersCluster* cluster, int client, size_t item_bytes, std::shared_ptr<State> state) {
+    while (!state->is_over) {
+      // Random, because the log compresses its files.
+      std::string text(item_bytes, ' ');
+      for (char& letter : text) letter = static_cast<char>('0' + state->rng.Below(64));
+      table::WriteItem write{table::WriteItem::Kind::kPut, table::ItemWith({{"pk", table::Text("ann")},
+                                                                            {"sk", table::Text(std::to_string(client))},
+                                                                            {"text", table::Text(text)}})};
+      const auto written =
+          co_await cluster->tables().Write(cluster->orders, std::move(write), cluster->tables().NewDeadline());
+      if (!written || written->outcome != table::Written::Outcome::kDone) ++state->refused;
+    }
+  }
+
+  std::shared_ptr<State> state_ = std::make_shared<State>();
+};
+
+// The clients can write about 5 MB a second, and the destination takes a file of 4 MiB in 1.5 s.
+Duration LagOfTheLogUnderLoad(std::string_view bug) {
+  SimClusterConfig config = LoggedCluster::Config(bug, /*members=*/1);
+  config.disk.sync_min = config.disk.sync_max = 20ms;
+  LoggedCluster cluster(config, /*n_val=*/1);
+  cluster.StartLog();
+  cluster.backups().SetLatency(1500ms, 1500ms);
+  const BulkLoad load(&cluster, /*clients=*/2, /*item_bytes=*/100'000);
+  cluster.RunFor(90s);
+  EXPECT_EQ(load.refused(), 0);
+  return Duration(cluster.client_clock().WallNow() - cluster.Log().window.back().latest_us);
+}
+
+TEST(Followers, TheLogKeepsUpWithWritersThatAreFasterThanItsDestination) {
+  EXPECT_LT(LagOfTheLogUnderLoad(kNoBug), 45s);
+  EXPECT_GT(LagOfTheLogUnderLoad("followers-slow-no-writer"), 45s);
+}
+
+}  // namespace
+}  // namespace dynamo::sim

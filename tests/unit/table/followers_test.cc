@@ -1,0 +1,79 @@
+#include "node/core/table/followers.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+
+namespace dynamo::table {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr uint64_t kBusy = 1, kQuiet = 2, kMegabyte = 1'000'000;
+
+class WriterPaceTest : public ::testing::Test {
+ protected:
+  // For ten seconds the follower passes 10 MB a second, and a client writes items of 100 KB without a pause of its own.
+  // Returns the client's bytes. `each_tick` runs every millisecond.
+  uint64_t RunBusyClient(const std::function<void()>& each_tick) {
+    constexpr uint64_t kItemBytes = 100'000;
+    uint64_t written = 0;
+    TimePoint answered = now_;
+    for (int tick = 0; tick < 10'000; ++tick, now_ += 1ms) {
+      if (tick % 10 == 0) pace_.OnBehind(kMegabyte / 10, now_);
+      each_tick();
+      if (now_ < answered) continue;
+      answered = now_ + pace_.PauseFor(kBusy, kItemBytes, now_);
+      written += kItemBytes;
+    }
+    return written;
+  }
+
+  WriterPace pace_;
+  TimePoint now_ = TimePoint() + 1h;
+};
+
+TEST_F(WriterPaceTest, WritersGoAtHalfThePaceOfTheFollower) {
+  EXPECT_NEAR(static_cast<double>(RunBusyClient([] {})), 50 * kMegabyte, 3 * kMegabyte);
+}
+
+TEST_F(WriterPaceTest, AQuietTableNeverWaitsBesideABusyOne) {
+  Duration waited{0};
+  EXPECT_GT(RunBusyClient([&] { waited += pace_.PauseFor(kQuiet, 1000, now_); }), 45 * kMegabyte);
+  EXPECT_EQ(waited, 0s);
+}
+
+TEST_F(WriterPaceTest, AFollowerThatIsSilentOrHasCaughtUpSlowsNoWriter) {
+  RunBusyClient([] {});
+  pace_.PauseFor(kBusy, 1000 * kMegabyte, now_);
+  EXPECT_EQ(pace_.PauseFor(kBusy, 1, now_), WriterPace::kPauseMax);
+  WriterPace caught_up = pace_;
+  caught_up.OnCaughtUp();
+  EXPECT_EQ(caught_up.PauseFor(kBusy, kMegabyte, now_), 0s);
+  now_ += WriterPace::kSilenceMax;
+  pace_.PauseFor(kBusy, 1000 * kMegabyte, now_);
+  EXPECT_EQ(pace_.PauseFor(kBusy, 1, now_), 0s);
+}
+
+TEST(Followers, SlowOnlyTheWritesThatTheyFollow) {
+  const TimePoint now = TimePoint() + 1h;
+  Followers followers;
+  for (WriterPace* pace : {&followers.Relay(3), &followers.Replica(kBusy, 7)}) {
+    pace->OnBehind(kMegabyte, now - 1s);
+    pace->OnBehind(kMegabyte, now);
+  }
+  const auto second_write_waits = [&](const FollowedWrite& write) {
+    Followers copy = followers;
+    copy.PauseFor(write, now);
+    return copy.PauseFor(write, now) > 0s;
+  };
+  EXPECT_TRUE(second_write_waits({.table = kQuiet, .partition = 3, .in_feed = kMegabyte}));
+  EXPECT_TRUE(second_write_waits({.table = kBusy, .partition = 4, .in_outbox = kMegabyte}));
+  EXPECT_FALSE(second_write_waits({.table = kQuiet, .partition = 3, .in_outbox = kMegabyte}));
+  EXPECT_FALSE(second_write_waits({.table = kBusy, .partition = 4, .in_feed = kMegabyte, .in_log = kMegabyte}));
+  followers.Review(now + WriterPace::kSilenceMax);
+  EXPECT_FALSE(followers.MayBeBehind(now));
+}
+
+}  // namespace
+}  // namespace dynamo::table
