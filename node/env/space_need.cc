@@ -14,4 +14,9 @@ SpaceNeed SpaceNeedOf(const WriteOps& ops) {
   return need;
 }
 
+bool DeletesData(const WriteOp& op) {
+  if (op.family != ColumnFamily::kObjects && op.family != ColumnFamily::kHints) return false;
+  return op.kind == WriteOp::Kind::kDelete || !HasValue(op.value);
+}
+
 }  // namespace dynamo

@@ -9,7 +9,7 @@ namespace dynamo {
 
 enum class SpaceNeed : uint8_t {
   // Deletions of records, and metadata such as the topology: without them no node could be added to a cluster
-  // with nearly full disks. Also the decided steps of consistent types, without which no delete could follow.
+  // with nearly full disks. Also the decided steps of consistent types, which their leaders admit by ReserveLevel.
   kNone,
   // Clients' deletes. They write tombstones, which take some space before they free any, so they are limited.
   kTombstones,
@@ -17,5 +17,8 @@ enum class SpaceNeed : uint8_t {
 };
 
 SpaceNeed SpaceNeedOf(const WriteOps& ops);
+
+// The operation removes an object or a hint, or stores a tombstone.
+bool DeletesData(const WriteOp& op);
 
 }  // namespace dynamo

@@ -21,6 +21,13 @@ enum class ColumnFamily : uint8_t {
 };
 inline constexpr size_t kColumnFamilies = 5;
 
+// How much of its reserve a full disk has left for deletions. Probes carry the number.
+enum class ReserveLevel : uint8_t {
+  kAmple = 0,   // Also of a disk that is not full.
+  kLow = 1,     // Purges and expiry wait, so that clients can still delete.
+  kUsedUp = 2,  // What is left is for votes, and for finishing what has begun.
+};
+
 struct WriteOp {
   // kAppend puts the values of all such operations of one batch for the key, joined in their order. A later batch
   // replaces that value. Not for a BulkWrite.
@@ -125,11 +132,12 @@ class Storage : public StorageScanner {
   // back soon, unless the process ends first. Changes no value. Not for names.
   virtual void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) = 0;
 
-  // True after damage that the engine cannot repair: it rejects all writes from then on, while reads still work.
-  // A full disk does not count, because it can recover.
+  // True after damage that the engine cannot repair, and while a sync has not returned for long: it rejects all writes,
+  // while reads may still work. A full disk does not count, because it takes some writes.
   virtual bool refuses_writes() const = 0;
   // True while there is no space for new values. Deletes may still be accepted.
   virtual bool disk_full() const = 0;
+  virtual ReserveLevel reserve_level() const = 0;
   struct Space {
     uint64_t capacity_bytes = 0, usable_bytes = 0;  // The second until the disk counts as full.
   };

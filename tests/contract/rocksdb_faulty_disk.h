@@ -30,6 +30,8 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
   const char* Name() const override { return "FaultyDisk"; }
 
   std::atomic<bool> fail_syncs{false};
+  // Syncs of files wait while it is set. Notify all after clearing it.
+  std::atomic<bool> stall_syncs{false};
   std::atomic<bool> fail_directory_syncs{false};
   std::atomic<bool> fail_appends{false};
   std::atomic<bool> fail_reads{false};
@@ -198,6 +200,7 @@ class FaultyDisk : public rocksdb::FileSystemWrapper {
     }
     IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
       ++disk_->syncs;
+      disk_->stall_syncs.wait(true);
       if (disk_->frozen_) return Gone();
       if (disk_->fail_syncs) return IOStatus::IOError("injected sync failure");
       uint64_t covered = 0;

@@ -94,18 +94,49 @@ void SimDisk::SyncInTheBackground() {
 
 void SimDisk::Sync(std::function<void()> done) {
   waiting_.push_back(std::move(done));
-  if (!syncing_ && !full_) StartSync();
+  StartSyncIfAwaited();
+}
+
+void SimDisk::StartSyncIfAwaited() {
+  if (!waiting_.empty() && !syncing_ && !full_ && !stalled_since_) StartSync();
 }
 
 void SimDisk::SetFull(bool full) {
   full_ = full;
-  if (!full_ && !syncing_ && !waiting_.empty()) StartSync();
+  StartSyncIfAwaited();
+}
+
+void SimDisk::SetStalled(bool stalled) {
+  stalled_since_ = stalled ? std::optional(stalled_since_.value_or(world_->now())) : std::nullopt;
+  StartSyncIfAwaited();
+}
+
+// Sooner than a real store, so that most stalls of a run are noticed.
+bool SimDisk::is_known_stalled() const {
+  return stalled_since_ && world_->now() >= *stalled_since_ + std::chrono::seconds(2);
+}
+
+ReserveLevel SimDisk::reserve_level() const {
+  if (full_ || tombstone_bytes_left_ == 0) return ReserveLevel::kUsedUp;
+  const bool is_low = tombstone_bytes_left_ && *tombstone_bytes_left_ < tombstone_bytes_given_ / 2;
+  return is_low ? ReserveLevel::kLow : ReserveLevel::kAmple;
+}
+
+void SimDisk::CountDecidedTombstones(const WriteOps& ops) {
+  for (const WriteOp& op : ops) {
+    if (op.kind != WriteOp::Kind::kPut || !DeletesData(op)) continue;
+    const uint64_t bytes = op.key.size() + op.value.size();
+    const uint64_t covered = std::min(bytes, *tombstone_bytes_left_);
+    *tombstone_bytes_left_ -= covered;
+    overdrawn_bytes_ += bytes - covered;
+  }
 }
 
 bool SimDisk::TakeSpaceFor(const WriteOps& ops) {
   if (full_) return false;
   if (!tombstone_bytes_left_) return true;
   const SpaceNeed need = SpaceNeedOf(ops);
+  if (need == SpaceNeed::kNone) CountDecidedTombstones(ops);
   if (need != SpaceNeed::kTombstones) return need == SpaceNeed::kNone;
   const uint64_t bytes = BytesOf(ops);
   if (config_.bug == PortBug::kDeletesNeedSpace || bytes > *tombstone_bytes_left_) return false;
@@ -145,7 +176,7 @@ void SimDisk::FinishSync(LogIndex end) {
   }
   syncing_ = false;
   for (auto& done : std::exchange(served_, {})) done();
-  if (!waiting_.empty() && !syncing_ && !full_) StartSync();
+  StartSyncIfAwaited();
 }
 
 void SimDisk::Crash() {

@@ -95,7 +95,17 @@ class SimDisk {
   bool full() const { return full_; }
   // With little space left the disk accepts only writes that free space, and tombstones of so many bytes in
   // total. nullopt: there is enough space.
-  void SetLittleSpace(std::optional<uint64_t> tombstone_bytes) { tombstone_bytes_left_ = tombstone_bytes; }
+  void SetLittleSpace(std::optional<uint64_t> tombstone_bytes) {
+    tombstone_bytes_left_ = tombstone_bytes;
+    tombstone_bytes_given_ = tombstone_bytes.value_or(0);
+  }
+  // Low once half of these bytes are used.
+  ReserveLevel reserve_level() const;
+  // Of the tombstones that the disk had to take without space for them, because their steps were decided.
+  uint64_t overdrawn_bytes() const { return overdrawn_bytes_; }
+  // While stalled, no sync ends. After a while the storage notices that, and refuses writes.
+  void SetStalled(bool stalled);
+  bool is_known_stalled() const;
   bool has_little_space() const { return tombstone_bytes_left_.has_value(); }
   // False: there is no space for this write.
   bool TakeSpaceFor(const WriteOps& ops);
@@ -203,7 +213,9 @@ class SimDisk {
   void Compact();
   void SyncInTheBackground();
   void Lose(size_t first);
+  void StartSyncIfAwaited();
   void StartSync();
+  void CountDecidedTombstones(const WriteOps& ops);
   void FinishSync(LogIndex end);
 
   SimWorld* world_;
@@ -224,6 +236,8 @@ class SimDisk {
   Released released_;
   bool full_ = false;
   std::optional<uint64_t> tombstone_bytes_left_;
+  uint64_t tombstone_bytes_given_ = 0, overdrawn_bytes_ = 0;
+  std::optional<TimePoint> stalled_since_;
   bool refuses_writes_ = false;
   double read_errors_ = 0;
   bool fail_next_sync_ = false;

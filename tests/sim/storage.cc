@@ -169,6 +169,7 @@ std::unique_ptr<StorageScanner> SimStorage::OpenSnapshot(ColumnFamily family, co
 
 Async<Result<WriteSequence>> SimStorage::Write(WriteOps ops) {
   if (disk_->refuses_writes()) co_return Fail(Errc::kCorrupt, "a simulated compaction has met a bad checksum");
+  if (disk_->is_known_stalled()) co_return Fail(Errc::kStorage, "the simulated disk has stalled");
   if (!disk_->TakeSpaceFor(ops)) co_return Fail(Errc::kReadOnly, "the simulated disk is full");
   for (const WriteOp& op : ops) last_of_[static_cast<size_t>(op.family)] = written_ + 1;
   if (gathering_.waiters.empty()) {
@@ -256,6 +257,7 @@ std::unique_ptr<BulkWrite> SimStorage::NewBulkWrite() { return std::make_unique<
 
 Async<Status> SimStorage::WriteBulk(WriteOps ops) {
   if (disk_->refuses_writes()) co_return Fail(Errc::kCorrupt, "a simulated compaction has met a bad checksum");
+  if (disk_->is_known_stalled()) co_return Fail(Errc::kStorage, "the simulated disk has stalled");
   if (!disk_->TakeSpaceFor(ops)) co_return Fail(Errc::kReadOnly, "the simulated disk is full");
   uint64_t bytes = 0;
   for (const WriteOp& op : ops) bytes += op.key.size() + op.value.size();

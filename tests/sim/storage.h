@@ -42,8 +42,9 @@ class SimStorage : public Storage {
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& /*end*/, uint64_t live_bytes) override {
     disk_->released()[{family, begin}] = live_bytes;
   }
-  bool refuses_writes() const override { return disk_->refuses_writes(); }
+  bool refuses_writes() const override { return disk_->refuses_writes() || disk_->is_known_stalled(); }
   bool disk_full() const override { return disk_->full() || disk_->has_little_space(); }
+  ReserveLevel reserve_level() const override { return disk_->reserve_level(); }
   std::optional<Space> space() const override { return std::nullopt; }
 
  private:

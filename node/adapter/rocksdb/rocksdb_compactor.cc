@@ -20,11 +20,14 @@ constexpr std::chrono::seconds kLookAtBlobsEvery{10};
 
 }  // namespace
 
-RocksdbCompactor::RocksdbCompactor(Duration pause, rocksdb::DB* db, std::vector<rocksdb::ColumnFamilyHandle*> families,
+RocksdbCompactor::RocksdbCompactor(Duration pause, Duration review_interval, rocksdb::DB* db,
+                                   std::vector<rocksdb::ColumnFamilyHandle*> families, ScarceSpace* scarce,
                                    const StoreHealth* health, Logger log, Metrics* metrics)
     : pause_(pause),
+      review_interval_(review_interval),
       db_(db),
       families_(std::move(families)),
+      scarce_(scarce),
       health_(health),
       log_(std::move(log)),
       pending_(&metrics->gauge("dynamo_storage_ranges_to_release",
@@ -73,11 +76,17 @@ void RocksdbCompactor::WaitUntilIdle() {
 
 void RocksdbCompactor::Run() {
   std::unique_lock lock(mutex_);
+  Clock::time_point review = Clock::now() + review_interval_;
   for (Clock::time_point look_at_blobs = Clock::now() + kLookAtBlobsEvery; !stop_;) {
     const Clock::time_point due = requested_.empty()
                                       ? Clock::time_point::max()
                                       : std::min(last_request_ + pause_, first_request_ + kPausesMax * pause_);
-    if (scanned_) {
+    if (Clock::now() >= review) {
+      lock.unlock();
+      scarce_->Review();
+      review = Clock::now() + review_interval_;
+      lock.lock();
+    } else if (scanned_) {
       const Range range = *scanned_;
       const Clock::time_point began = Clock::now();
       lock.unlock();
@@ -88,7 +97,7 @@ void RocksdbCompactor::Run() {
       last_scanned_took_ = last_scanned_ended_ - began;
       changed_.notify_all();
     } else if (Clock::now() < std::min(due, look_at_blobs)) {
-      changed_.wait_until(lock, std::min(due, look_at_blobs));
+      changed_.wait_until(lock, std::min({due, look_at_blobs, review}));
     } else {
       const Ranges ranges = Clock::now() < due ? Ranges() : std::exchange(requested_, {});
       compacting_ = ranges.size();
@@ -108,7 +117,8 @@ void RocksdbCompactor::CompactAll(const Ranges& ranges) {
   const Clock::time_point began = Clock::now();
   size_t compacted = 0;
   for (const auto& [name, range] : ranges) {
-    if (!MayWrite()) return;
+    // ScarceSpace compacts all ranges.
+    if (!health_->MayWrite() || scarce_->is_scarce()) return;
     // An earlier range may have been in the same tables.
     if (!IsMostlyDeleted(range)) continue;
     if (!Compact(range, {})) return;
@@ -120,7 +130,7 @@ void RocksdbCompactor::CompactAll(const Ranges& ranges) {
 }
 
 void RocksdbCompactor::CompactScanned(const Range& range) {
-  if (health_->low_on_space() || !MayWrite()) return;
+  if (!health_->MayWrite() || scarce_->is_scarce()) return;
   rocksdb::CompactRangeOptions options;
   // Otherwise a table that overlaps no other one moves to the last level as it is, with its deletions.
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
@@ -129,18 +139,15 @@ void RocksdbCompactor::CompactScanned(const Range& range) {
 
 void RocksdbCompactor::CollectBlobs() {
   for (rocksdb::ColumnFamilyHandle* family : families_) {
-    if (!MayWrite() || !FamilyFiles::Of(db_, family).NeedCollection()) continue;
+    if (!health_->MayWrite() || !FamilyFiles::Of(db_, family).NeedCollection()) continue;
     rocksdb::ColumnFamilyMetaData files;
     db_->GetColumnFamilyMetaData(family, &files);
     uint64_t free_bytes = 0;
     db_->GetEnv()->GetFreeSpace(db_->GetName(), &free_bytes).PermitUncheckedError();
+    // The tables are rewritten, too.
+    if (scarce_->is_scarce() && SpaceOfAutomaticCompaction(db_, family) > free_bytes / 4) continue;
     if (const auto options = CollectionOf(files, free_bytes)) Compact({family, {}, {}}, *options);
   }
-}
-
-// A store that is read-only because space is low goes on: it needs this most.
-bool RocksdbCompactor::MayWrite() const {
-  return !health_->out_of_space() && !health_->stopped() && !health_->refuses_writes();
 }
 
 bool RocksdbCompactor::Compact(const Range& range, const rocksdb::CompactRangeOptions& options) {

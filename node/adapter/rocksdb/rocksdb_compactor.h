@@ -1,6 +1,6 @@
 // The thread that compacts key ranges whose content was deleted. RocksDB compacts when levels grow, and deletions are
 // small: by itself it would keep the deleted data until as much is written again, and scans would pass over the
-// deletions for as long. The thread also collects the garbage of blob files.
+// deletions for as long. The thread also collects the garbage of blob files, and works for ScarceSpace.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -20,6 +20,7 @@
 #include "common/base/metrics.h"
 #include "common/base/time.h"
 #include "node/adapter/rocksdb/rocksdb_health.h"
+#include "node/adapter/rocksdb/rocksdb_scarce_space.h"
 
 namespace dynamo {
 
@@ -34,9 +35,10 @@ class RocksdbCompactor {
   };
 
   // Begins once no request has come for `pause`, since one flush and one pass over a table then serve many ranges. The
-  // database and the health object must outlive this.
-  RocksdbCompactor(Duration pause, rocksdb::DB* db, std::vector<rocksdb::ColumnFamilyHandle*> families,
-                   const StoreHealth* health, Logger log, Metrics* metrics);
+  // pointers outlive this.
+  RocksdbCompactor(Duration pause, Duration review_interval, rocksdb::DB* db,
+                   std::vector<rocksdb::ColumnFamilyHandle*> families, ScarceSpace* scarce, const StoreHealth* health,
+                   Logger log, Metrics* metrics);
   // Ends all background work of the database.
   ~RocksdbCompactor();
   RocksdbCompactor(const RocksdbCompactor&) = delete;
@@ -59,14 +61,14 @@ class RocksdbCompactor {
   void CompactAll(const Ranges& ranges);
   void CompactScanned(const Range& range);
   void CollectBlobs();
-  bool MayWrite() const;
   // False: it has failed, or the store is stopping.
   bool Compact(const Range& range, const rocksdb::CompactRangeOptions& options);
   bool IsMostlyDeleted(const Range& range);
 
-  const Duration pause_;
+  const Duration pause_, review_interval_;
   rocksdb::DB* const db_;
   const std::vector<rocksdb::ColumnFamilyHandle*> families_;
+  ScarceSpace* const scarce_;
   const StoreHealth* const health_;
   const Logger log_;
   Gauge* const pending_;

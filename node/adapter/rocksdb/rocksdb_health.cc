@@ -25,8 +25,8 @@ StoreHealth::StoreHealth(Logger log, Metrics* metrics, std::function<void(const 
     : log_(std::move(log)),
       stop_(std::move(stop)),
       read_only_gauge_(&metrics->gauge("dynamo_storage_read_only", "1 while the disk is full and writes are rejected")),
-      failed_gauge_(
-          &metrics->gauge("dynamo_storage_failed", "1 once the storage engine has failed and rejects all writes")) {}
+      failed_gauge_(&metrics->gauge("dynamo_storage_failed",
+                                    "1 while the disk has failed or stalled, and all writes are rejected")) {}
 
 void StoreHealth::BecomeReadOnly(const std::string& why) {
   if (read_only_.exchange(true)) return;
@@ -64,6 +64,16 @@ void StoreHealth::MarkRecovered() {
   log_.Warn("storage_writable_again");
 }
 
+void StoreHealth::SetStalled(bool stalled) {
+  stalled_.store(stalled, std::memory_order_release);
+  failed_gauge_->Set(refuses_writes() || stopped() ? 1 : 0);
+  if (stalled) {
+    log_.Error("storage_stalled do=\"check the volume: a sync neither ends nor fails\"");
+  } else {
+    log_.Warn("storage_stall_ended");
+  }
+}
+
 void StoreHealth::Stop(const std::string& why) {
   if (stopped_.exchange(true)) return;
   failed_gauge_->Set(1);
@@ -94,7 +104,6 @@ void StoreHealth::Classify(rocksdb::BackgroundErrorReason reason, rocksdb::Statu
   if (IsOutOfSpace(*error) && reason == Reason::kCompaction) {
     // Otherwise RocksDB would stop its flushes, too, and soon store no vote, without which no consistent key is read.
     *error = rocksdb::Status::OK();
-    compaction_lacked_space_.store(true);
     return MarkReadOnly(why);
   }
   if (IsOutOfSpace(*error)) {

@@ -20,7 +20,8 @@ namespace dynamo {
 //  - another failed write or sync: calls `stop`, once. After a failed fsync the kernel may have dropped the pages,
 //    and a second fsync would report success: only a restart reads what is really on the disk;
 //  - corruption or a failed read in a compaction: RocksDB rejects all writes from then on. Calls `stop` if the next
-//    start will drop the damaged table; otherwise the node continues to serve reads.
+//    start will drop the damaged table; otherwise the node continues to serve reads;
+//  - a sync that does not return: the store refuses writes until it has returned. A restart would hang as well.
 // Thread-safe.
 class StoreHealth final : public rocksdb::EventListener {
  public:
@@ -31,13 +32,15 @@ class StoreHealth final : public rocksdb::EventListener {
   bool low_on_space() const { return read_only_.load(std::memory_order_acquire); }
   // RocksDB itself ran out of space, and writes nothing until it is resumed.
   bool out_of_space() const { return out_of_space_.load(std::memory_order_acquire); }
-  // Whether a compaction has run out of space since the last call.
-  bool TakeCompactionLackedSpace() { return compaction_lacked_space_.exchange(false); }
   // The last record in RocksDB's log is incomplete.
   bool log_torn() const { return log_torn_.load(std::memory_order_acquire); }
   bool stopped() const { return stopped_.load(std::memory_order_acquire); }
-  // RocksDB rejects writes since a compaction met damage.
-  bool refuses_writes() const { return refuses_writes_.load(std::memory_order_acquire); }
+  // A sync has not returned for long.
+  bool stalled() const { return stalled_.load(std::memory_order_acquire); }
+  // The disk is stalled, or RocksDB rejects writes since a compaction met damage.
+  bool refuses_writes() const { return stalled() || refuses_writes_.load(std::memory_order_acquire); }
+  // For compactions. A store that is read-only because space is low needs them most.
+  bool MayWrite() const { return !out_of_space() && !stopped() && !refuses_writes(); }
 
   // Calls `call` once, when blocked writes may continue: a flush or a compaction has ended or failed.
   void OnceWritersGo(std::function<void()> call);
@@ -55,6 +58,7 @@ class StoreHealth final : public rocksdb::EventListener {
   void MarkResumed();
   // Ends low_on_space, unless the store is out of space.
   void MarkRecovered();
+  void SetStalled(bool stalled);
   void Stop(const std::string& why);
 
   bool ShouldBeNotifiedOnFileIO() override { return true; }
@@ -74,7 +78,7 @@ class StoreHealth final : public rocksdb::EventListener {
   std::function<void()> on_read_only_;  // Guarded by mutex_, like the next member.
   std::vector<std::function<void()>> once_writers_go_;
   std::atomic<bool> read_only_{false}, out_of_space_{false}, log_torn_{false};  // Changed under mutex_.
-  std::atomic<bool> stopped_{false}, refuses_writes_{false}, compaction_lacked_space_{false};
+  std::atomic<bool> stopped_{false}, refuses_writes_{false}, stalled_{false};
   Gauge* read_only_gauge_;
   Gauge* failed_gauge_;
 };

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -63,6 +64,11 @@ void LogWatch::OnSynced(rocksdb::SequenceNumber sequence) const {
   const Bytes encoded = EncodeSynced(sequence);
   // After a failure the file is behind, as after a power loss.
   [[maybe_unused]] const ssize_t written = ::pwrite(file_, encoded.data(), encoded.size(), 0);
+}
+
+void LogWatch::Touch() const {
+  ::futimens(file_, nullptr);
+  ::fsync(file_);
 }
 
 }  // namespace dynamo

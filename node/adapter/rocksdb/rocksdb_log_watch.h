@@ -3,8 +3,8 @@
 //
 //   SYNCED  in the data directory: the sequence number of the last synced write, and a checksum
 //
-// The file is overwritten after each sync, and is not synced itself. So it is never ahead of an intact log, and after a
-// power loss it may be behind.
+// The file is overwritten after each sync, and is synced itself only while the store is idle. So it is never ahead of
+// an intact log, and after a power loss it may be behind.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -35,6 +35,8 @@ class LogWatch {
   Status Begin();
   // Precedes the acknowledgement of the sync.
   void OnSynced(rocksdb::SequenceNumber sequence) const;
+  // Makes the disk store a change of the file. An error is ignored, because the next sync of the log meets it, too.
+  void Touch() const;
 
   std::string Path() const { return directory_ + "/SYNCED"; }
 

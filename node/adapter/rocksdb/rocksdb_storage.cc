@@ -500,19 +500,26 @@ size_t RocksdbStorage::HeldBytesMax(size_t write_bytes) const {
   return write_bytes > kSmallReadBytes ? bytes_max : std::max(bytes_max, queued_with_large_write_) + bytes_max / 8;
 }
 
+ReserveLevel RocksdbStorage::reserve_level() const {
+  if (!disk_full()) return ReserveLevel::kAmple;
+  return store_->health().out_of_space() ? ReserveLevel::kUsedUp : store_->syncer().reserve_level();
+}
+
 bool RocksdbStorage::HasSpaceFor(const WriteOps& ops) const {
   if (!store_->health().low_on_space()) return true;
   if (store_->health().out_of_space()) return false;
   const SpaceNeed need = SpaceNeedOf(ops);
-  return need == SpaceNeed::kNone || (need == SpaceNeed::kTombstones && store_->syncer().HasHalfOfItsReserve());
+  return need == SpaceNeed::kNone || (need == SpaceNeed::kTombstones && reserve_level() != ReserveLevel::kUsedUp);
 }
 
 Status RocksdbStorage::Append(const WriteOps& ops) {
   // Checked here, because RocksDB itself notices slightly later.
   if (store_->health().stopped()) return Fail(Errc::kStorage, "cannot write: the disk has failed");
+  if (store_->health().stalled()) return Fail(Errc::kStorage, "cannot write: the disk has stalled");
   if (!HasSpaceFor(ops)) {
     return Fail(Errc::kReadOnly, "cannot write: the disk is full; free some space, then writes resume automatically");
   }
+  if (disk_full() && std::ranges::any_of(ops, DeletesData)) store_->scarce_space().OnDeletion();
   const size_t bytes = BytesInBatch(ops);
   if (waits_ && operations_.GetDataSize() > HeldBytesMax(bytes)) {
     return Fail(Errc::kOverloaded, "cannot write: the disk is too slow, too many writes are queued");

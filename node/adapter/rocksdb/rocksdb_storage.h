@@ -49,6 +49,7 @@ class RocksdbStorage final : public Storage {
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) override;
   bool refuses_writes() const override { return store_->health().refuses_writes(); }
   bool disk_full() const override { return store_->health().low_on_space(); }
+  ReserveLevel reserve_level() const override;
   std::optional<Space> space() const override {
     const StoreSpace space = store_->SpaceOfDisk();
     if (space.capacity_bytes == 0) return std::nullopt;

@@ -37,6 +37,19 @@ Error OpenError(const rocksdb::Status& status, const std::string& directory) {
   return ToError(status, "open the database in the data directory " + directory);
 }
 
+// A compaction on a full disk rewrites a table or two within the reserve.
+constexpr uint64_t kTablesInReserve = 8;
+
+// The next start may have to flush all write buffers at once. A large disk keeps more, so that it needs no small
+// tables.
+uint64_t ReserveOf(const StoreSettings& settings) {
+  std::error_code unknown;
+  const std::filesystem::space_info disk = std::filesystem::space(settings.directory, unknown);
+  const uint64_t for_tables =
+      unknown ? 0 : std::min<uint64_t>(disk.capacity / 100, kTablesInReserve * settings.file_bytes);
+  return std::max(kWriteBuffersMax * settings.memory.write_buffer_bytes, for_tables);
+}
+
 }  // namespace
 
 const Bytes& WithFamilyPrefix(ColumnFamily family, const Bytes& key, Bytes* prefixed) {
@@ -76,8 +89,16 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   options.create_missing_column_families = is_new;
   block_cache_ = std::make_shared<BlockCache>(settings_.memory);
   std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory, block_cache_->cache());
-  for (auto& family : families) family.options.target_file_size_base = settings_.file_bytes;
-  for (rocksdb::ColumnFamilyDescriptor& family : families) family.options.disable_auto_compactions = !is_new;
+  SyncerSettings& syncing = settings_.syncer;
+  if (syncing.free_bytes_min == 0) {
+    syncing.free_bytes_min = ReserveOf(settings_);
+    settings_.file_bytes = std::min(settings_.file_bytes, syncing.free_bytes_min / kTablesInReserve);
+  }
+  for (rocksdb::ColumnFamilyDescriptor& family : families) {
+    family.options.target_file_size_base = settings_.file_bytes;
+    family.options.sst_partitioner_factory = cuts_;
+    family.options.disable_auto_compactions = true;  // Until ScarceSpace has looked at the disk.
+  }
   damage_ = std::make_unique<DamagedTables>(settings_.directory, log);
   uint64_t lost_records = 0;
   if (!is_new) {
@@ -110,17 +131,14 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   } else {
     if (const rocksdb::Status moved = MoveLargeValuesOutOfLevel0(db, families_); !moved.ok())
       log.Warn("storage_table_not_rewritten error={}", Quoted(moved.ToString()));
-    // It fails only to record the change in a file that no start reads.
-    db->EnableAutoCompaction(families_).PermitUncheckedError();
   }
 
-  SyncerSettings& syncing = settings_.syncer;
-  if (syncing.free_bytes_min == 0) syncing.free_bytes_min = kWriteBuffersMax * settings_.memory.write_buffer_bytes;
-  syncer_ = std::make_unique<RocksdbSyncer>(syncing, db_.get(), families_, health_.get(), &log_watch_, metrics);
+  syncer_ = std::make_unique<RocksdbSyncer>(syncing, db_.get(), health_.get(), &log_watch_, metrics);
   health_->set_on_read_only([syncer = syncer_.get()] { syncer->Wake(); });
   syncer_->Wake();  // The store may already be read-only.
-  compactor_ = std::make_unique<RocksdbCompactor>(settings_.compactor_pause, db_.get(), families_, health_.get(),
-                                                  std::move(log), metrics);
+  scarce_space_ = std::make_unique<ScarceSpace>(syncing.free_bytes_min, db, families_, cuts_.get(), health_.get(), log);
+  compactor_ = std::make_unique<RocksdbCompactor>(settings_.compactor_pause, syncing.recovery_interval, db, families_,
+                                                  scarce_space_.get(), health_.get(), std::move(log), metrics);
   readers_ = std::make_unique<asio::thread_pool>(static_cast<size_t>(std::max(settings_.reader_threads, 1)));
   return {};
 }

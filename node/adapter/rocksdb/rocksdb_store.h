@@ -97,6 +97,7 @@ class RocksdbStore {
   // Flushes the write buffers if they hold more than half of one. A failure reaches StoreHealth.
   void FlushIfLarge(bool wait);
   RocksdbSyncer& syncer() { return *syncer_; }
+  ScarceSpace& scarce_space() { return *scarce_space_; }
   RocksdbCompactor& compactor() { return *compactor_; }
   // Threads for reads that may wait for the disk.
   asio::thread_pool& readers() { return *readers_; }
@@ -118,11 +119,13 @@ class RocksdbStore {
   std::unique_ptr<DamagedTables> damage_;
   std::shared_ptr<StoreHealth> health_;      // Shared with RocksDB, which calls it as a listener.
   std::shared_ptr<BlockCache> block_cache_;  // Likewise.
+  std::shared_ptr<TableCuts> cuts_ = std::make_shared<TableCuts>();  // Likewise.
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   uint64_t sequence_at_start_ = 0;
   std::atomic<uint64_t> new_tables_{0};
   std::unique_ptr<RocksdbSyncer> syncer_;
+  std::unique_ptr<ScarceSpace> scarce_space_;
   std::unique_ptr<RocksdbCompactor> compactor_;
   FairReads fair_reads_;
   std::unique_ptr<asio::thread_pool> readers_;

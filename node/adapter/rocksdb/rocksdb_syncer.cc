@@ -15,17 +15,19 @@ constexpr std::chrono::milliseconds kSpaceCheckInterval(100);
 
 }  // namespace
 
-RocksdbSyncer::RocksdbSyncer(SyncerSettings settings, rocksdb::DB* db,
-                             std::vector<rocksdb::ColumnFamilyHandle*> families, StoreHealth* health,
-                             const LogWatch* watch, Metrics* metrics)
+RocksdbSyncer::RocksdbSyncer(SyncerSettings settings, rocksdb::DB* db, StoreHealth* health, const LogWatch* watch,
+                             Metrics* metrics)
     : settings_(settings),
       db_(db),
-      families_(std::move(families)),
       health_(health),
       watch_(watch),
       sync_latency_(&metrics->histogram("dynamo_storage_sync_seconds", "Duration of a sync of the write-ahead log")),
-      free_bytes_(&metrics->gauge("dynamo_storage_free_bytes", "Free space on the disk with the data directory")),
-      thread_([this] { Run(); }) {}
+      free_bytes_(&metrics->gauge("dynamo_storage_free_bytes", "Free space on the disk with the data directory")) {
+  // A node that starts on a full disk must not take values for a moment.
+  CheckSpace();
+  next_space_check_ = {};
+  thread_ = std::thread([this] { Run(); });
+}
 
 RocksdbSyncer::~RocksdbSyncer() {
   {
@@ -62,10 +64,6 @@ void RocksdbSyncer::Wake() {
   wake_.notify_all();
 }
 
-bool RocksdbSyncer::HasHalfOfItsReserve() const {
-  return static_cast<uint64_t>(free_bytes_->value()) > settings_.free_bytes_min / 2;
-}
-
 bool RocksdbSyncer::MustSync(Clock::time_point now) const {
   return !health_->out_of_space() && (!requests_.empty() || now >= dirty_deadline_);
 }
@@ -85,7 +83,6 @@ void RocksdbSyncer::WaitForWork(std::unique_lock<std::mutex>& lock) {
 }
 
 void RocksdbSyncer::Run() {
-  static_cast<void>(FreeBytes());
   std::unique_lock lock(mutex_);
   for (;;) {
     WaitForWork(lock);
@@ -94,12 +91,13 @@ void RocksdbSyncer::Run() {
       if (MustSync(Clock::now())) SyncRound(lock);
       lock.unlock();
       CheckSpace();
+      TryIdleDisk();
       lock.lock();
       continue;
     }
     lock.unlock();
     TryRecover();
-    PauseOrContinueCompactions();
+    TryIdleDisk();
     lock.lock();
     next_recovery_ = Clock::now() + settings_.recovery_interval;
   }
@@ -128,8 +126,9 @@ std::optional<uint64_t> RocksdbSyncer::SyncNow() {
   dirty_.store(false);
   const auto start = Clock::now();
   const rocksdb::SequenceNumber covered = db_->GetLatestSequenceNumber();
-  const rocksdb::Status status = db_->SyncWAL();
-  sync_latency_->Record(std::chrono::duration_cast<Duration>(Clock::now() - start));
+  const rocksdb::Status status = stalls_.Watch([this] { return db_->SyncWAL(); });
+  last_sync_ = Clock::now();
+  sync_latency_->Record(std::chrono::duration_cast<Duration>(last_sync_ - start));
   if (status.ok()) {
     watch_->OnSynced(covered);
     return covered;
@@ -138,44 +137,48 @@ std::optional<uint64_t> RocksdbSyncer::SyncNow() {
   return std::nullopt;
 }
 
-std::optional<uint64_t> RocksdbSyncer::FreeBytes() {
-  uint64_t bytes = 0;
-  if (!db_->GetEnv()->GetFreeSpace(db_->GetName(), &bytes).ok()) return std::nullopt;
-  free_bytes_->Set(static_cast<int64_t>(bytes));
-  return bytes;
+// Without it, an idle node would pass for healthy until another one is stopped.
+void RocksdbSyncer::TryIdleDisk() {
+  if (Clock::now() < last_sync_ + settings_.stall_after / 2) return;
+  stalls_.Watch([this] {
+    watch_->Touch();
+    return true;
+  });
+  last_sync_ = Clock::now();
+}
+
+std::optional<FreeSpace> RocksdbSyncer::MeasureSpace() {
+  const std::optional<FreeSpace> space = stalls_.Watch([this] { return FreeSpace::Of(db_); });
+  if (!space) return std::nullopt;
+  free_bytes_->Set(static_cast<int64_t>(space->free_bytes));
+  if (space->spare_bytes() <= settings_.free_bytes_min / 4) {
+    reserve_level_ = ReserveLevel::kUsedUp;
+  } else if (space->spare_bytes() <= settings_.free_bytes_min / 2) {
+    reserve_level_ = ReserveLevel::kLow;
+  } else {
+    reserve_level_ = ReserveLevel::kAmple;
+  }
+  return space;
 }
 
 void RocksdbSyncer::CheckSpace() {
   next_idle_check_ = Clock::now() + settings_.idle_check_interval;
   if (Clock::now() < next_space_check_) return;
-  next_space_check_ = Clock::now() + kSpaceCheckInterval;
-  const std::optional<uint64_t> free = FreeBytes();
-  if (free && *free < settings_.free_bytes_min) {
+  // On a full disk little may be written between two checks.
+  next_space_check_ = Clock::now() + (health_->low_on_space() ? kSpaceCheckInterval / 10 : kSpaceCheckInterval);
+  const std::optional<FreeSpace> space = MeasureSpace();
+  if (space && space->free_bytes < settings_.free_bytes_min) {
     health_->MarkReadOnly(
-        fmt::format("{} bytes are free on the disk, the minimum is {}", *free, settings_.free_bytes_min));
+        fmt::format("{} bytes are free on the disk, the minimum is {}", space->free_bytes, settings_.free_bytes_min));
   }
 }
 
 void RocksdbSyncer::TryRecover() {
-  const std::optional<uint64_t> free = FreeBytes();
-  uint64_t to_flush = 0;
-  db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &to_flush);
-  const uint64_t writable_from = 2 * settings_.free_bytes_min;
+  const std::optional<FreeSpace> space = MeasureSpace();
+  const bool has_space = !space || space->free_bytes >= 2 * settings_.free_bytes_min;
   // A store that stays read-only still stores votes and the topology once it is resumed.
-  if (health_->out_of_space() && (!free || *free >= std::min(writable_from, to_flush + settings_.free_bytes_min / 4)))
-    Resume();
-  if (!free || *free >= writable_from) health_->MarkRecovered();
-}
-
-// RocksDB would try the compaction again each second, and fill the disk each time.
-void RocksdbSyncer::PauseOrContinueCompactions() {
-  const bool was_paused = compactions_paused_until_.has_value();
-  if (health_->TakeCompactionLackedSpace()) compactions_paused_until_ = Clock::now() + settings_.compaction_pause;
-  if (!health_->low_on_space() || Clock::now() >= compactions_paused_until_) compactions_paused_until_.reset();
-  if (was_paused == compactions_paused_until_.has_value()) return;
-  // It fails only to record the change in a file that no start reads.
-  for (rocksdb::ColumnFamilyHandle* family : families_)
-    db_->SetOptions(family, {{"disable_auto_compactions", was_paused ? "false" : "true"}}).PermitUncheckedError();
+  if (health_->out_of_space() && (has_space || reserve_level_ != ReserveLevel::kUsedUp)) Resume();
+  if (has_space) health_->MarkRecovered();
 }
 
 void RocksdbSyncer::Resume() {

@@ -17,6 +17,9 @@
 #include "common/base/time.h"
 #include "node/adapter/rocksdb/rocksdb_health.h"
 #include "node/adapter/rocksdb/rocksdb_log_watch.h"
+#include "node/adapter/rocksdb/rocksdb_scarce_space.h"
+#include "node/adapter/rocksdb/stall_watch.h"
+#include "node/env/storage.h"
 
 namespace dynamo {
 
@@ -30,11 +33,10 @@ struct SyncerSettings {
   // Time limit for becoming writable once there is space. After it the process stops, and its next start replays
   // the log.
   Duration recovery_max = std::chrono::minutes(1);
-  // After a compaction has run out of space, none is tried for so long, unless the store becomes writable.
-  Duration compaction_pause = std::chrono::minutes(5);
+  // A sync that takes longer counts as a failure of the disk until it ends. An idle store tries one twice in this time.
+  Duration stall_after = std::chrono::seconds(10);
   // With less free space the store is read-only, so that flushes and compactions, which can free space, still
-  // work. It is writable again at twice this value. Zero: the size of all write buffers, which the next start may
-  // have to flush at once.
+  // work. It is writable again at twice this value. Zero: see ReserveOf in rocksdb_store.cc.
   uint64_t free_bytes_min = 0;
 };
 
@@ -42,8 +44,7 @@ struct SyncerSettings {
 class RocksdbSyncer {
  public:
   // The database, the health object and the watch must outlive the syncer.
-  RocksdbSyncer(SyncerSettings settings, rocksdb::DB* db, std::vector<rocksdb::ColumnFamilyHandle*> families,
-                StoreHealth* health, const LogWatch* watch, Metrics* metrics);
+  RocksdbSyncer(SyncerSettings settings, rocksdb::DB* db, StoreHealth* health, const LogWatch* watch, Metrics* metrics);
   // Finishes a running sync; drops waiting requests.
   ~RocksdbSyncer();
   RocksdbSyncer(const RocksdbSyncer&) = delete;
@@ -56,8 +57,8 @@ class RocksdbSyncer {
   void ScheduleIntervalSync();
   // Reports that the store became read-only.
   void Wake();
-  // True if more than half of free_bytes_min was free at the last check.
-  bool HasHalfOfItsReserve() const;
+  // As of the last check.
+  ReserveLevel reserve_level() const { return reserve_level_; }
   // The sequence number that the last requested sync has covered; 0: there was none.
   uint64_t requested_sequence() const { return requested_sequence_; }
 
@@ -72,21 +73,21 @@ class RocksdbSyncer {
   // Returns the sequence number that is covered; nullopt: the sync has failed.
   std::optional<uint64_t> SyncNow();
   // nullopt: unknown.
-  std::optional<uint64_t> FreeBytes();
+  std::optional<FreeSpace> MeasureSpace();
+  void TryIdleDisk();
   void CheckSpace();
   void TryRecover();
   void Resume();
-  void PauseOrContinueCompactions();
 
   const SyncerSettings settings_;
   rocksdb::DB* const db_;
-  const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   StoreHealth* const health_;
   const LogWatch* const watch_;
   Histogram* sync_latency_;
   Gauge* free_bytes_;
   std::atomic<bool> dirty_{false};
   std::atomic<uint64_t> requested_sequence_{0};
+  std::atomic<ReserveLevel> reserve_level_{ReserveLevel::kAmple};
 
   std::mutex mutex_;
   std::condition_variable wake_;
@@ -98,7 +99,8 @@ class RocksdbSyncer {
 
   // Used by the thread only.
   Clock::time_point next_space_check_{};
-  std::optional<Clock::time_point> compactions_paused_until_;
+  Clock::time_point last_sync_ = Clock::now();
+  StallWatch stalls_{settings_.stall_after, [this](bool stalled) { health_->SetStalled(stalled); }};
   Clock::time_point next_idle_check_ = Clock::now() + settings_.idle_check_interval;
   std::thread thread_;
 };

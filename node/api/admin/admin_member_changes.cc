@@ -270,6 +270,9 @@ Result<admin::Safety> SafetyWithout(const std::string& without, const KnownNodes
   for (const NodeInfo& info : known.nodes) {
     if (info.liveness == Liveness::kAlive) ready.insert(info.id);
   }
+  for (const MemberReport& report : reports) {
+    if (report.refuses_writes) ready.erase(report.node);
+  }
   admin::Safety out;
   out.epoch = known.topology->version.epoch;
   out.change = NameOfChange(*known.topology);

@@ -140,7 +140,8 @@ class HealthCheck {
 
   void CheckNode(const admin::Member& member, const Checkup& node) {
     if (node.state == "storage failed")
-      Add(member, "storage-failed", kGrave, "cannot write to its disk", ForBrokenDisk(member));
+      Add(member, "storage-failed", kGrave, "cannot write to its disk, which has failed or stalled",
+          ForBrokenDisk(member));
     if (node.state == "rolled back") {
       Add(member, "rolled-back", kGrave, "has lost acknowledged writes, and serves no requests until it is rebuilt",
           ForLostWrites(member));

@@ -5,6 +5,16 @@
 #include "common/base/check.h"
 
 namespace dynamo::consistent {
+namespace {
+
+Error LacksSpaceFor(Space need) {
+  if (need == Space::kForValues) return {Errc::kReadOnly, "the disks of too many owners of the key are full"};
+  return {Errc::kReadOnly,
+          "the disks of too many owners of the key are full, and take further deletes once the earlier ones have "
+          "freed space"};
+}
+
+}  // namespace
 
 Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page) const {
   View view(&names, &objects_, last_version_ + 1, inputs_.now, page, tally_, inputs_.median_time);
@@ -43,8 +53,7 @@ Status StepBuilder::Keep(View* view, size_t reply_bytes) {
     const bool is_here = PartitionBitsOf(name.bucket) != 0 && PartitionIn(name.bucket, name.key) == inputs_.partition;
     if (!is_here && !objects_.contains(name))
       return Fail(Errc::kInvalidArgument, "the request writes a key of another partition");
-    if (!inputs_.has_space && !view->uses_reserve() && !object.deleted())
-      return Fail(Errc::kReadOnly, "the disks of too many owners of the key are full");
+    if (const Space need = view->SpaceFor(object); need > inputs_.space) return Fail(LacksSpaceFor(need));
     bytes += encoded.emplace_back(EncodeObject(object)).size();
   }
   if (bytes > kCallBytesMax) {

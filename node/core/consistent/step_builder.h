@@ -18,7 +18,7 @@ class StepBuilder {
   struct Inputs {
     Version last_version = 0;  // Of the step before.
     WallMicros now = 0;
-    bool has_space = true;  // False: changes can only delete.
+    Space space = Space::kForValues;
     PartitionId partition = 0;
     Tally tally = {};  // Of the step before.
     WallMicros median_time = 0;

@@ -26,6 +26,9 @@ inline constexpr size_t kArgumentBytesMax = kCallBytesMax + 1024;
 // A default-constructed object stands for an absent key.
 using Objects = std::map<KeyName, Object>;
 
+// What the disks of a group's majority have space for. Each includes those before it.
+enum class Space : uint8_t { kForBookkeeping, kForDeletions, kForValues };
+
 // The keys of a call, by their place in the call. A key that is named twice is one key.
 class View {
  public:
@@ -61,9 +64,14 @@ class View {
   // The first page of the call's range, after all earlier changes. nullptr: the call has no range.
   const Page* page() const { return page_; }
 
-  // A full disk takes this call's values, because the call is a part of a deletion.
-  void UseReserve() { uses_reserve_ = true; }
-  bool uses_reserve() const { return uses_reserve_; }
+  // A full disk takes all writes of this call. They are few, or finish what was admitted before.
+  void UseReserve() { need_ = Space::kForBookkeeping; }
+  // The call deletes something, and its values count as tombstones do.
+  void CountAsDeletion() { need_ = std::min(need_, Space::kForDeletions); }
+  // What the disks must have for a write of this object.
+  Space SpaceFor(const Object& object) const {
+    return object.deleted() ? std::min(need_, Space::kForDeletions) : need_;
+  }
 
   // Of this call's writes.
   Version version() const { return version_; }
@@ -91,7 +99,7 @@ class View {
   WallMicros now_, median_time_;
   Tally tally_;
   Objects writes_;
-  bool uses_reserve_ = false;
+  Space need_ = Space::kForValues;
 };
 
 // The writes are dropped if the reply is an error.

@@ -285,7 +285,7 @@ Result<uint64_t> Exchange::StoreEntries(std::vector<BatchEntry> entries) {
     if (surroundings_->waiters != nullptr) surroundings_->waiters->Remove(LockedItem(name), 0);
     ++stored;
   }
-  if (fits_into_reserve) view_->UseReserve();
+  if (fits_into_reserve) view_->CountAsDeletion();
   return stored;
 }
 

@@ -20,6 +20,10 @@ constexpr WallMicros kPendingMicros = 5 * kMicrosOfSecond;
 
 Error TooLargeForOneCall() { return {Errc::kTooLarge, "the items are too large for one call"}; }
 
+Error DeletionsWait() {
+  return {Errc::kOverloaded, "overload: the full disks must first free what was deleted before"};
+}
+
 // One run of a procedure.
 class ProcedureRun {
  public:
@@ -124,6 +128,7 @@ class ProcedureRun {
   // ---- Items
 
   Result<Written> Serve(WriteItem write) {
+    if (write.kind == WriteItem::Kind::kExpire && surroundings_->reserve_is_low) return Fail(DeletionsWait());
     if (IsLocked(write)) return Written{Written::Outcome::kLocked};
     const std::optional<PartOf> part_of = write.part_of;
     const std::optional<Stamp> restored =
@@ -138,7 +143,7 @@ class ProcedureRun {
     if (part_of) written.prepared = fence_.locks.back().stamp;
     if (part_of && change && change->replicated) written.time = change->replicated->time;
     if (change && !part_of) {
-      if (FitsIntoReserve(*change)) view_->UseReserve();
+      if (FitsIntoReserve(*change)) view_->CountAsDeletion();
       Store(*std::move(change), view_->NextStamp());
     }
     if (restored) KeepInItem(*restored);
@@ -161,11 +166,6 @@ class ProcedureRun {
 
   // `key`: the item's place in the call.
   Result<PlannedWrite> Plan(WriteItem write, size_t key) {
-    using Kind = WriteItem::Kind;
-    if (replica_ && surroundings_->site_is_drained && write.kind != Kind::kCheck)
-      return Fail({Errc::kUnavailable, "this site is drained: write to the table at another site", Effect::kNone});
-    if (replica_ && surroundings_->site_is_removed && write.kind != Kind::kCheck) {
-      return Fail(
     Result<PlannedWrite> planned = PlanChange(std::move(write), key);
     if (!planned || !planned->change || surroundings_->followers == nullptr) return planned;
     const Duration pause = surroundings_->followers->PauseFor(Followed(*planned->change), surroundings_->steady_now);
@@ -188,6 +188,11 @@ class ProcedureRun {
   }
 
   Result<PlannedWrite> PlanChange(WriteItem write, size_t key) {
+    using Kind = WriteItem::Kind;
+    if (replica_ && surroundings_->site_is_drained && write.kind != Kind::kCheck)
+      return Fail({Errc::kUnavailable, "this site is drained: write to the table at another site", Effect::kNone});
+    if (replica_ && surroundings_->site_is_removed && write.kind != Kind::kCheck) {
+      return Fail(
           {Errc::kUnavailable,
            "another site has removed this one, so writes to the table would not reach it: see dynamoctl site status",
            Effect::kNone});
@@ -445,6 +450,7 @@ class ProcedureRun {
 
   // Rule 19.
   Result<Swept> Serve(const Forget& forget) {
+    if (surroundings_->reserve_is_low) return Fail(DeletionsWait());
     for (const auto& [key, value] : view_->page()->values) {
       const Result<TransactionStatus> status = Decode<TransactionStatus>(value.content.value);
       if (!status) return Fail(status.error());
@@ -515,6 +521,9 @@ class ProcedureRun {
   Result<Swept> Serve(const Sweep& sweep) {
     if (Status turn = TakeTurnToSweep(); !turn) return Fail(std::move(turn.error()));
     const Index* const index = schema_.IndexWithId(sweep.index_id);
+    if (index == nullptr && surroundings_->reserve_is_low) return Fail(DeletionsWait());
+    // A new TTL replaces each item by one of the same size, and is a way to empty a full disk.
+    if (index == nullptr) view_->CountAsDeletion();
     for (const auto& [key, value] : view_->page()->values) {
       const Result<StoredItem> stored = DecodeStoredItem(value.content.value);
       if (!stored) return Fail(stored.error());
@@ -531,6 +540,7 @@ class ProcedureRun {
   }
 
   Result<Swept> Serve(const Purge& purge) {
+    if (surroundings_->reserve_is_low) return Fail(DeletionsWait());
     if (Status turn = KindOf(purge.bucket) == BucketKind::kFeeds ? Status() : TakeTurnToSweep(); !turn)
       return Fail(std::move(turn.error()));
     for (const auto& [key, value] : view_->page()->values) view_->PutTombstone({purge.bucket, key});

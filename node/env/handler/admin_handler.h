@@ -109,7 +109,8 @@ struct MemberReport {
   uint64_t change_since = 0;
   CopyShares copies = {};  // Since the start of the process.
   uint64_t bytes_per_second = 0;
-  bool disk_full = false;  // As its last probe has said.
+  bool disk_full = false;       // As its last probe has said.
+  bool refuses_writes = false;  // Likewise, also if it has not answered.
 };
 
 // A request for the admin API of one node, and the answer.

@@ -334,6 +334,7 @@ Async<MemberReport> NodeAdmin::OwnReport() {
   const ShardContext& here = shards_->front()->context();
   MemberReport report;
   report.node = identity_.node;
+  report.refuses_writes = rolled_back_ || StorageFailed();
   if (!Serving()) co_return report;
   report.change_since = CurrentTopology()->change_since;
   report.unowned = 0;
@@ -362,6 +363,7 @@ Async<MemberReport> NodeAdmin::AskReport(NodeId member) {
   if (!report) report = MemberReport{};
   report->node = member;
   report->disk_full = report->answered && shard->context().HasFullDisk(member);
+  report->refuses_writes = shard->context().view()->refuse_writes.contains(member);
   co_return std::move(*report);
 }
 

@@ -94,7 +94,7 @@ Async<Result<Duration>> AntiEntropy::PullAll() {
     ToProto(step.range.partition, cursor == cursors.end() ? JournalPosition() : cursor->second.position,
             poll.add_cursors());
   }
-  // The peers delete the chunks before these cursors. And a node that cannot store would fetch in vain.
+  // The peers delete the chunks before these cursors.
   if (!polls.empty() && co_await shard_->journal.CloseAllAndSync()) {
     // A peer that has just failed delays no other one.
     constexpr size_t kPollsAtOnce = 4;
@@ -128,6 +128,12 @@ Async<> AntiEntropy::PollAndPull(PeerShard to, std::vector<Step> steps, peer::Jo
 }
 
 Async<Result<Duration>> AntiEntropy::WalkAllOwed() {
+  // A full disk takes only the tombstones that a walk finds, so the rest stays owed.
+  constexpr Duration kPauseOnFullDisk = std::chrono::minutes(10);
+  if (shard_->HasFullDisk(shard_->self)) {
+    if (shard_->Now() < next_walk_on_full_disk_) co_return Job::kUntilWoken;
+    next_walk_on_full_disk_ = shard_->Now() + kPauseOnFullDisk;
+  }
   for (const Step step : StepsOfCursors()) {
     if (!shard_->serving || !shard_->IsUp(step.peer) || !Owes(shard_, step.range.partition, step.peer)) continue;
     Record(step, co_await comparisons_.WalkOwed(step.range, step.peer));

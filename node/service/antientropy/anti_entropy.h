@@ -96,6 +96,7 @@ class AntiEntropy {
   Comparisons comparisons_;
   TaskGroup polls_{shard_->env.scope};
   std::set<PeerShard> polled_;  // Those of `polls_`.
+  TimePoint next_walk_on_full_disk_{};
   Job pulling_, walking_, rescanning_, refetching_;
   std::deque<RepairRequest> requests_;
   std::function<void(const RepairProgress&)> progress_;

@@ -25,6 +25,7 @@ class KeyFetch {
   // Returns how many of the first keys it has handled. The keys outlive the call.
   Async<Result<size_t>> FetchSome(std::span<const WantedKey> keys) {
     auto get = comparison_->NewRequest<peer::ObjectsGet>();
+    get.set_only_tombstones(shard_->HasFullDisk(shard_->self));
     size_t asked = 0;
     for (; asked < std::min(keys.size(), kKeysOfAFetch) && get.entries().size() < kBytesOfARepair; ++asked)
       AppendEntry({NameIn(keys[asked].key->storage_key), keys[asked].own_digest}, get.mutable_entries());
@@ -40,6 +41,8 @@ class KeyFetch {
       const WantedKey& wanted = keys[found.place()];
       if (found.kind() == FoundObject::UNREADABLE) {
         OnUnreadable(*wanted.key);
+      } else if (found.kind() == FoundObject::WITHHELD) {
+        OnMissed(*wanted.key);
       } else if (found.kind() == FoundObject::LARGE) {
         large_.emplace_back(wanted.key, std::move(*found.mutable_object()));
       } else if (!AddsNothing(wanted, found.object())) {
@@ -210,6 +213,10 @@ Async<Result<peer::ObjectsFound>> FindObjects(LocalShard* shard, peer::ObjectsGe
       found->set_kind(FoundObject::UNREADABLE);
       const Error damaged = stored ? Error{Errc::kCorrupt, "the object fails its checksum"} : stored.error();
       shard->store.OnReadFailed(**PlaceName((*entries)[place].name, shard->topology()), damaged);
+      continue;
+    }
+    if (get.only_tombstones() && HasValue(**stored)) {
+      found->set_kind(FoundObject::WITHHELD);
       continue;
     }
     const bool is_head = IsHeadOfRecords(**stored), is_small = (*stored)->size() <= kBytesOfARepair;

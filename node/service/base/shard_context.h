@@ -83,6 +83,12 @@ class ShardContext {
     return node == self ? env.storage->disk_full() : view_->full_disks.contains(node);
   }
   // Likewise.
+  ReserveLevel ReserveLevelOf(NodeId node) const {
+    if (node == self) return env.storage->reserve_level();
+    const auto found = view_->short_reserves.find(node);
+    return found == view_->short_reserves.end() ? ReserveLevel::kAmple : found->second;
+  }
+  // Likewise.
   bool HasWrongClock(NodeId node) const {
     return node == self ? ClockOff() != Duration(0) : view_->wrong_clocks.contains(node);
   }

@@ -47,8 +47,10 @@ Async<Answer> Group::Vote(peer::GroupRequest request) {
   if (!request.has_accept()) co_return Fail(Errc::kUnsupported, "unknown kind of request from a peer");
   Result<Proposal> proposal = ProposalOf(std::move(*request.mutable_accept()));
   if (!proposal) co_return Fail(std::move(proposal.error()));
-  if (!request.needed() && shard_->HasFullDisk(shard_->self) && StoresValues(proposal->step))
-    co_return Fail(Errc::kReadOnly, "the disk is full");
+  // The leader has admitted the step by the space of a majority, which need not include this node.
+  const bool lacks_space = shard_->ReserveLevelOf(shard_->self) == ReserveLevel::kUsedUp ||
+                           (shard_->HasFullDisk(shard_->self) && StoresValues(proposal->step));
+  if (lacks_space && !request.needed()) co_return Fail(Errc::kReadOnly, "the disk is full");
   co_return co_await acceptor.Accept(*std::move(proposal), at);
 }
 

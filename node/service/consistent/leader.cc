@@ -222,8 +222,8 @@ Async<Status> Leader::ServeSome() {
 
   DYNAMO_CHECK(term_ && term_->ballot().node == shard_->self);  // Rule 5: no call runs before the opening is decided.
   StepBuilder step(std::move(loaded.objects),
-                   {term_->last_version(), shard_->CorrectedWallTime(), !is_full && MajorityHasSpace(),
-                    group_->id.partition, term_->decided().head.tally, shard_->MedianWallTime()});
+                   {term_->last_version(), shard_->CorrectedWallTime(), SpaceOfMajority(), group_->id.partition,
+                    term_->decided().head.tally, shard_->MedianWallTime()});
   const TimePoint began = shard_->Now();
   std::vector<Answer> results = RunCalls(*count, loaded.pages, &step);
   group_->env->OnCallsRan(began);
@@ -338,6 +338,15 @@ KeyName Leader::ReceiptOf(const peer::GroupCall& call) const {
 bool Leader::MajorityHasSpace() {
   return group_->majorities().AreReached(
       [this](NodeId owner) { return shard_->IsUp(owner) && !shard_->HasFullDisk(owner); });
+}
+
+Space Leader::SpaceOfMajority() {
+  if (!shard_->HasFullDisk(shard_->self) && MajorityHasSpace()) return Space::kForValues;
+  const auto takes_deletions = [this](NodeId owner) {
+    return shard_->IsUp(owner) && shard_->ReserveLevelOf(owner) != ReserveLevel::kUsedUp;
+  };
+  if (takes_deletions(shard_->self) && group_->majorities().AreReached(takes_deletions)) return Space::kForDeletions;
+  return Space::kForBookkeeping;
 }
 
 // ---- Rule 6

@@ -90,6 +90,7 @@ class Leader {
   peer::GroupAnswer RunCall(const peer::GroupCall& call, const Page* page, StepBuilder* step) const;
   KeyName ReceiptOf(const peer::GroupCall& call) const;
   bool MajorityHasSpace();
+  Space SpaceOfMajority();
 
   Async<Status> Confirm();
   Async<Status> DecideNext(Slot next, Bytes writes);

@@ -12,6 +12,7 @@
 #include "node/core/membership/member_table.h"
 #include "node/core/membership/peer_clocks.h"
 #include "node/core/topology/topology.h"
+#include "node/env/storage.h"
 
 namespace dynamo {
 
@@ -28,12 +29,13 @@ struct ClusterView {
   std::map<NodeId, TimePoint> reached_by_others;
   // Nodes that are down only because their acks are late, each with the time until which it may be just busy.
   std::map<NodeId, TimePoint> late;
-  std::set<NodeId> refuse_writes;   // Other nodes that accept no writes. They may still serve reads.
-  std::set<NodeId> rolled_back;     // Those of them whose volumes have gone back.
-  std::set<NodeId> full_disks;      // Other nodes that have no space for new values.
-  std::set<NodeId> had_full_disks;  // Nodes, also this one, whose disks are full or have been so lately.
-  std::set<NodeId> wrong_clocks;    // Other nodes that have found their clock wrong.
-  ClockRange clocks;                // Of the other members.
+  std::set<NodeId> refuse_writes;                 // Other nodes that accept no writes. They may still serve reads.
+  std::set<NodeId> rolled_back;                   // Those of them whose volumes have gone back.
+  std::set<NodeId> full_disks;                    // Other nodes that have no space for new values.
+  std::set<NodeId> had_full_disks;                // Nodes, also this one, whose disks are full or have been so lately.
+  std::set<NodeId> wrong_clocks;                  // Other nodes that have found their clock wrong.
+  std::map<NodeId, ReserveLevel> short_reserves;  // Other nodes whose reserves are not ample.
+  ClockRange clocks;                              // Of the other members.
   // Where the other members serve clients of Redis Cluster, as their last probe has said. Port 0: nowhere.
   std::map<NodeId, HostPort> redis_addresses;
 

@@ -42,6 +42,7 @@ class MembershipContext {
   std::set<NodeId> full_disks;      // Members that have no space for new values.
   std::set<NodeId> had_full_disks;  // As in ClusterView.
   std::set<NodeId> wrong_clocks;    // Members that have found their clock wrong.
+  std::map<NodeId, ReserveLevel> short_reserves;  // As in ClusterView.
   ClockRange clocks;
   std::map<NodeId, HostPort> redis_addresses;  // As in ClusterView.
 

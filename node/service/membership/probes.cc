@@ -21,6 +21,7 @@ void ReportHealth(const MembershipContext& context, Message* message) {
   message->set_refuses_writes(env.storage->refuses_writes() || context.is_rolled_back);
   message->set_rolled_back(context.is_rolled_back);
   message->set_disk_full(env.storage->disk_full());
+  message->set_reserve_level(std::to_underlying(env.storage->reserve_level()));
   const Duration off = context.clocks.Off(env.clock->WallNow(), env.clock->Now());
   message->set_clock_wrong(std::chrono::abs(off) > context.config.clock_ahead_max);
   message->set_shard_table(Bytes(context.ShardTableOf(context.self_id())));
@@ -33,6 +34,15 @@ void OnRedisAddress(MembershipContext* context, NodeId from, std::string_view te
   const Result<HostPort> address = text.empty() ? HostPort() : ParseHostPort(text);
   if (!address) context->CountDropped("malformed");
   context->redis_addresses[from] = address.value_or(HostPort());
+}
+
+void OnReserveLevel(MembershipContext* context, NodeId from, uint32_t number) {
+  const auto level = static_cast<ReserveLevel>(std::min<uint32_t>(number, std::to_underlying(ReserveLevel::kUsedUp)));
+  if (level == ReserveLevel::kAmple) {
+    context->short_reserves.erase(from);
+  } else {
+    context->short_reserves[from] = level;
+  }
 }
 
 // A member that has not noticed a restart of this node announces nothing to it. Its Ack has its address, though.
@@ -56,6 +66,7 @@ void OnHealth(MembershipContext* context, NodeId from, const Message& message) {
   note(context->rolled_back, message.rolled_back(), "node_rolled_back", "node_volume_accepted");
   note(context->full_disks, message.disk_full(), "node_disk_full", "node_disk_has_space");
   note(context->wrong_clocks, message.clock_wrong(), "node_clock_wrong", "node_clock_right");
+  OnReserveLevel(context, from, message.reserve_level());
   OnRedisAddress(context, from, message.redis_address());
   if (from != context->self_id()) context->SetShardTable(from, message.shard_table());
 }
@@ -80,7 +91,7 @@ void Probes::AnnounceHealth() {
   peer::Request request;
   ReportHealth(*context_, request.mutable_ping());
   const peer::Ping& ping = request.ping();
-  const Health health{ping.refuses_writes(), ping.disk_full(), ping.clock_wrong()};
+  const Health health{ping.refuses_writes(), ping.disk_full(), ping.clock_wrong(), ping.reserve_level()};
   const std::vector<NodeId>& up = context_->up_peers();
   if (health == announced_ && up == told_) return;
   if (std::exchange(announced_, health) != health) told_.clear();

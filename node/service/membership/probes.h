@@ -1,7 +1,7 @@
 #pragma once
 
-#include <array>
 #include <map>
+#include <tuple>
 #include <vector>
 
 #include "common/base/ids.h"
@@ -39,7 +39,7 @@ class Probes {
 
  private:
   Async<Result<Duration>> Tick();
-  using Health = std::array<bool, 3>;
+  using Health = std::tuple<bool, bool, bool, uint32_t>;
 
   // Tells the state of this node's disk and clock to each member that is up and may not know it.
   void AnnounceHealth();

@@ -183,6 +183,7 @@ void Chaos::Strike(FaultKind kind) {
     case FaultKind::kMove: return Move();
     case FaultKind::kLittleSpace: return LeaveLittleSpace();
     case FaultKind::kPowerLoss: return LosePower();
+    case FaultKind::kStalledDisk: return StallDisk();
     default: return ChangeRing(kind);
   }
 }
@@ -201,6 +202,7 @@ void Chaos::Heal() {
     // The node drops damaged tables as it starts.
     if (node.disk().has_rotten()) Restart(i);
     node.disk().SetFull(false);
+    node.disk().SetStalled(false);
     node.disk().SetLittleSpace(std::nullopt);
     node.disk().SetReadErrors(0);
     node.disk().FailNextSync(false);

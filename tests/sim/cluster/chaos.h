@@ -81,6 +81,7 @@ class Chaos {
   void SyncError();
   void FillDisk();
   void SlowDisk();
+  void StallDisk();
   void FlipBit();
   void Rot();
   void LeaveLittleSpace();

@@ -73,6 +73,16 @@ void Chaos::SlowDisk() {
   EndAfter(FaultKind::kSlowDisk, index, length, [&disk] { disk.SetSlowness(1); });
 }
 
+void Chaos::StallDisk() {
+  const size_t index = rng_.Below(cluster_->size());
+  SimDisk& disk = cluster_->node(index).disk();
+  const Duration length = Length(plan_.disk_max);
+  Say(fmt::format("disk of node {} stalled for {} ms", index, length.count() / 1000));
+  disk.SetStalled(true);
+  ++cluster_->faults()[FaultKind::kStalledDisk];
+  EndAfter(FaultKind::kStalledDisk, index, length, [&disk] { disk.SetStalled(false); });
+}
+
 void Chaos::FlipBit() {
   const auto index = DrawDiskToHurt();
   if (!index || !cluster_->node(*index).disk().SpoilOne()) return;

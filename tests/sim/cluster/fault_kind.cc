@@ -51,6 +51,7 @@ std::string_view Name(FaultKind kind) {
     case FaultKind::kMove: return "move";
     case FaultKind::kLittleSpace: return "little-space";
     case FaultKind::kPowerLoss: return "power-loss";
+    case FaultKind::kStalledDisk: return "stalled-disk";
   }
   return "?";
 }

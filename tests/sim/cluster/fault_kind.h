@@ -64,8 +64,9 @@ enum class FaultKind : uint8_t {
   kMove,         // A node gets another address.
   kLittleSpace,  // Disks accept only writes that free space, and tombstones.
   kPowerLoss,    // All nodes crash at once.
+  kStalledDisk,  // No sync ends.
 };
-inline constexpr int kFaultKinds = static_cast<int>(FaultKind::kPowerLoss) + 1;
+inline constexpr int kFaultKinds = static_cast<int>(FaultKind::kStalledDisk) + 1;
 inline constexpr int kFirstRingChange = static_cast<int>(FaultKind::kJoin);
 inline constexpr int kFirstRare = static_cast<int>(FaultKind::kRot);
 

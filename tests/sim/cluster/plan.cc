@@ -194,15 +194,19 @@ void DrawSizes(Rng rng, Plan* plan) {
 
 void DrawRareFaults(Rng rng, Plan* plan) {
   constexpr double kShare = 0.15;
-  for (int kind = kFirstRare; kind < kFaultKinds; ++kind) plan->chaos.enabled[kind] = rng.Chance(kShare);
+  constexpr int kStalledDisk = static_cast<int>(FaultKind::kStalledDisk);
+  for (int kind = kFirstRare; kind < kStalledDisk; ++kind) plan->chaos.enabled[kind] = rng.Chance(kShare);
   // Half of the plans have no budget for damaged disks.
   plan->chaos.enabled[static_cast<int>(FaultKind::kRot)] |= rng.Chance(kShare);
   plan->chaos.rare_max = Seconds(rng, 5, 60);
   plan->cluster.disk.compactions = 0.05 * rng.Fraction();
   const Duration sync_interval = std::chrono::milliseconds(rng.Between(50, 2000));
-  if (!rng.Chance(kShare)) return;
-  plan->workload.durability = rng.Chance(0.5) ? BucketType::Durability::kInterval : BucketType::Durability::kMemory;
-  plan->cluster.disk.sync_interval = sync_interval;
+  if (rng.Chance(kShare)) {
+    plan->workload.durability = rng.Chance(0.5) ? BucketType::Durability::kInterval : BucketType::Durability::kMemory;
+    plan->cluster.disk.sync_interval = sync_interval;
+  }
+  // Further kinds are drawn last, so that the noted seeds keep their plans.
+  for (int kind = kStalledDisk; kind < kFaultKinds; ++kind) plan->chaos.enabled[kind] = rng.Chance(kShare);
 }
 
 void DrawData(Rng rng, bool always, Plan* plan) {

@@ -155,6 +155,26 @@ void Tables::Review() {
   if (parts_->tasks) parts_->tasks->Review();
 }
 
+namespace {
+
+// Some owners lack something, and those that are up and do not lack it are no majority.
+bool DeniesMajority(LocalShard* shard, PartitionId partition, const std::function<bool(NodeId)>& lacks) {
+  const std::vector<NodeId> owners = shard->OwnersOf(partition, shard->NOf({kTablesType, {}, {}}));
+  const auto is_missing = [&](NodeId owner) { return lacks(owner) || !shard->IsUp(owner); };
+  return std::ranges::any_of(owners, lacks) && 2 * std::ranges::count_if(owners, is_missing) >= std::ssize(owners);
+}
+
+bool IsReserveLow(LocalShard* shard, const Layout& layout, const consistent::View& view) {
+  const auto is_low = [shard](NodeId owner) { return shard->ReserveLevelOf(owner) != ReserveLevel::kAmple; };
+  if (!is_low(shard->self) && shard->view()->short_reserves.empty()) return false;
+  const bool has_page = view.page() != nullptr && !view.page()->values.empty();
+  if (view.names().empty() && !has_page) return false;
+  const Bytes& key = has_page ? view.page()->values.front().first : view.names().front().key;
+  return is_low(shard->self) || DeniesMajority(shard, PartitionIn(layout.Bucket(BucketKind::kFeeds), key), is_low);
+}
+
+}  // namespace
+
 consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::View* view) {
   const std::vector<KeyName>& names = view->names();
   Surroundings surroundings{parts_->calls.layout()};
@@ -166,13 +186,15 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   }
   if (!shard_->view()->full_disks.empty()) {
     surroundings.is_full = [this](PartitionId partition) {
-      const std::vector<NodeId> owners = shard_->OwnersOf(partition, shard_->NOf({kTablesType, {}, {}}));
-      const auto is_full = [this](NodeId owner) { return shard_->HasFullDisk(owner); };
-      return std::ranges::any_of(owners, is_full) &&
-             2 * std::ranges::count_if(owners, [&](NodeId owner) { return is_full(owner) || !shard_->IsUp(owner); }) >=
-                 std::ssize(owners);
+      return DeniesMajority(shard_, partition, [this](NodeId owner) { return shard_->HasFullDisk(owner); });
     };
   }
+  surroundings.reserve_is_low = IsReserveLow(shard_, surroundings.layout, *view);
+  surroundings.steady_now = shard_->Now();
+  // A coordinator of release 0.3.0 takes an answer with a pause for malformed.
+  if (parts_->calls.followers().MayBeBehind(surroundings.steady_now) &&
+      CheckMembersSupport(*shard_->view(), kRelease040Version, "pauses of writers"))
+    surroundings.followers = &parts_->calls.followers();
   surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
   surroundings.backlog_max = parts_->backlog.PartitionMax();
   if (life_ == 0 && !shard_->sites().name.empty()) life_ = shard_->env.random->Secret() | 1;
@@ -189,11 +211,6 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
   if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
   if (surroundings.added_lock && jobs != nullptr) jobs->locks.OnLocked();
-  surroundings.steady_now = shard_->Now();
-  // A coordinator of release 0.3.0 takes an answer with a pause for malformed.
-  if (parts_->calls.followers().MayBeBehind(surroundings.steady_now) &&
-      CheckMembersSupport(*shard_->view(), kRelease040Version, "pauses of writers"))
-    surroundings.followers = &parts_->calls.followers();
   if (auto* const probed = surroundings.probed_prefix ? parts_->JobsOf(*surroundings.probed_prefix) : nullptr)
     probed->relay.StoreCursorSoon();
   if (surroundings.added_tasks && parts_->tasks) parts_->tasks->OnTasksAdded();
@@ -339,6 +356,7 @@ Async<> Tables::Expire(KeyPtr key) {
   const Result<Written> written =
       co_await RunWrite(&parts_->catalog, *table, Until(deadline, std::move(call)), deadline);
   if (written && written->outcome == Written::Outcome::kDone) parts_->expired.Add();
+  if (written) co_await parts_->calls.PauseWriter(written->pause(), deadline);
 }
 
 Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes key, Bytes object, Stamp stamp) {
@@ -355,7 +373,6 @@ Async<Result<RestoreOutcome>> Tables::Restore(uint64_t table_id, Bytes key, Byte
                                  : std::move(object);
   if (!item) co_return fail(item.error());
   if (!MeasureItem(*item)) co_return fail(NestedTooDeeply());
-  if (written) co_await parts_->calls.PauseWriter(written->pause(), deadline);
   WriteItem write{WriteItem::Kind::kRestore, *std::move(item)};
   if (stamp != 0) write.replayed = {stamp, deletes};
   const Result<Written> written = co_await WriteOne(&parts_->catalog, *table, std::move(write), deadline);

@@ -176,6 +176,27 @@ TEST(DiskFaults, NodeWithDamagedTablesReportsItAndTakesNoWrites) {
   Must(cluster.Put(owner, kKey, "through the failed node"));
 }
 
+TEST(DiskFaults, StalledDiskCountsAsFailedUntilItsSyncsEnd) {
+  TestCluster cluster;
+  const auto refuses_writes = [&cluster](size_t asked) {
+    const std::vector<MemberReport> reports =
+        cluster.world().Await(cluster.node(asked).scope(0), cluster.node(asked).admin().Reports());
+    return std::ranges::find(reports, cluster.IdOf(2), &MemberReport::node)->refuses_writes;
+  };
+  cluster.node(2).disk().SetStalled(true);
+  ASSERT_TRUE(cluster.AwaitState({2}, "storage failed"));
+  EXPECT_FALSE(cluster.node(2).admin().Ready());
+  cluster.RunFor(std::chrono::seconds(1));
+  EXPECT_TRUE(refuses_writes(0) && refuses_writes(2));
+  Must(cluster.Put(2, kKey, "through the stalled node"));
+
+  cluster.node(2).disk().SetStalled(false);
+  ASSERT_TRUE(cluster.AwaitState({2}, "normal"));
+  cluster.RunFor(std::chrono::seconds(1));
+  EXPECT_FALSE(refuses_writes(0) || refuses_writes(2));
+  Must(cluster.Put(2, kKey, "at all three", {}, WithW(QuorumValue::All())));
+}
+
 TEST(DiskFaults, ReadErrorIsNotReportedAsNotFound) {
   TestCluster cluster(WithoutMemory(/*n_val=*/1));
   const std::vector<size_t> walk = cluster.WalkOf(kKey);

@@ -23,6 +23,7 @@ class RocksdbFault : public ::testing::Test {
   RocksdbFault() : disk_(std::make_shared<FaultyDisk>()), env_(rocksdb::NewCompositeEnv(disk_)), fixture_(env_.get()) {}
   void SetUp() override { ASSERT_TRUE(fixture_.Open()); }
 
+  uint64_t reserve() { return fixture_.store().settings().syncer.free_bytes_min; }
   TestShard& shard() { return fixture_.shard(); }
   Result<WriteSequence> Put(Bytes key, Bytes value) { return shard().Put(ColumnFamily::kObjects, key, value); }
   std::string Read(Bytes key) { return Text(shard().Get(ColumnFamily::kObjects, key)); }
@@ -216,8 +217,33 @@ TEST_F(RocksdbFault, PendingSyncCompletesAfterAFullDisk) {
   EXPECT_EQ(Read("k"), "v");
 }
 
+TEST_F(RocksdbFault, RefusesWritesWhileASyncDoesNotEnd) {
+  fixture_.Close();
+  fixture_.settings().syncer.stall_after = std::chrono::milliseconds(100);
+  fixture_.settings().syncer.interval = std::chrono::milliseconds(1);
+  ASSERT_TRUE(fixture_.Open());
+  disk_->stall_syncs = true;
+  Await([&] { return !Put("k", "v").has_value(); });
+  EXPECT_TRUE(shard().storage().refuses_writes());
+  Await([&] { return GaugeValue(fixture_.metrics(), "dynamo_storage_failed") == 1; });
+  disk_->stall_syncs = false;
+  disk_->stall_syncs.notify_all();
+  Await([&] { return Put("k", "v").has_value() && GaugeValue(fixture_.metrics(), "dynamo_storage_failed") == 0; });
+  EXPECT_EQ(fixture_.stopped(), "");
+}
+
+TEST_F(RocksdbFault, TriesTheDiskWhileIdle) {
+  fixture_.Close();
+  fixture_.settings().syncer.stall_after = std::chrono::milliseconds(100);
+  fixture_.settings().syncer.idle_check_interval = std::chrono::milliseconds(10);
+  ASSERT_TRUE(fixture_.Open());
+  const std::string file = fixture_.directory().path() + "/SYNCED";
+  const auto opened = std::filesystem::last_write_time(file);
+  Await([&] { return std::filesystem::last_write_time(file) > opened; });
+}
+
 TEST_F(RocksdbFault, ReservesSpaceForFlushes) {
-  const uint64_t least = kWriteBuffersMax * fixture_.settings().memory.write_buffer_bytes;
+  const uint64_t least = reserve();
   disk_->free_bytes = least - 1;
   ASSERT_TRUE(shard().Run(shard().storage().Sync(Put("k", "v").value())));
   Await([&] { return !Put("k", "v").has_value(); });
@@ -247,7 +273,7 @@ TEST_F(RocksdbFault, NoticesAFullDiskWithoutAWrite) {
 }
 
 TEST_F(RocksdbFault, NearlyFullDiskAcceptsDeletes) {
-  const uint64_t least = kWriteBuffersMax * fixture_.settings().memory.write_buffer_bytes;
+  const uint64_t least = reserve();
   Write erase;
   erase.actor = {1};
   erase.tombstone = true;
@@ -257,7 +283,11 @@ TEST_F(RocksdbFault, NearlyFullDiskAcceptsDeletes) {
   Await([&] { return !Put("k", EncodedSibling(1, 1, "v")).has_value(); });
   EXPECT_TRUE(Put("k", tombstone).has_value());
   EXPECT_TRUE(shard().Put(ColumnFamily::kHints, "k", tombstone));
+  EXPECT_EQ(shard().storage().reserve_level(), ReserveLevel::kAmple);
   disk_->free_bytes = least / 2;
+  Await([&] { return shard().storage().reserve_level() == ReserveLevel::kLow; });
+  EXPECT_TRUE(Put("k", tombstone).has_value());
+  disk_->free_bytes = least / 4;
   Await([&] { return !Put("k", tombstone).has_value(); });
   EXPECT_EQ(Put("k", tombstone).error().code, Errc::kReadOnly);
   EXPECT_TRUE(shard().Delete(ColumnFamily::kObjects, "k").has_value());
@@ -299,7 +329,7 @@ TEST_P(RocksdbFull, DuringACompactionStillStoresVotes) {
 
 TEST_F(RocksdbFault, StoresVotesAgainOnceAFlushFits) {
   ASSERT_TRUE(Put("k", "v"));
-  disk_->free_bytes = kWriteBuffersMax * fixture_.settings().memory.write_buffer_bytes - 1;
+  disk_->free_bytes = reserve() - 1;
   disk_->full = true;
   ASSERT_FALSE(Put("during", "v"));
   disk_->full = false;

@@ -30,11 +30,11 @@ class Steps : public ::testing::Test {
   }
 
   // Stores the writes, and begins the next step.
-  void Decide(bool has_space = true) {
+  void Decide(Space space = Space::kForValues) {
     const Bytes writes = Writes();
     const auto listed = ReadObjects(writes);
     for (const ListedObject& one : listed.value()) stored_[one.name] = DecodeObject(one.object).value();
-    step_ = StepBuilder(stored_, {.last_version = step_.last_version(), .has_space = has_space});
+    step_ = StepBuilder(stored_, {.last_version = step_.last_version(), .space = space});
   }
 
   const KeyName key_{"bucket", "key"}, receipt_ = ReceiptName(NodeId{7}, 3, 8);
@@ -116,7 +116,7 @@ TEST_F(Steps, CountALongReplyAsWritten) {
 TEST_F(Steps, RefuseValuesWithoutSpaceOrPastTheLimit) {
   EXPECT_EQ(Change(1, Append(Bytes(kCallBytesMax, 'a'))).error().code, Errc::kTooLarge);
   EXPECT_EQ(Change(2, Append("b")).value(), "b");
-  Decide(/*has_space=*/false);
+  Decide(Space::kForDeletions);
   EXPECT_EQ(Change(3, Append("c")).error().code, Errc::kReadOnly);
   EXPECT_TRUE(Change(4, [](View* view) {
     view->Delete(0);
@@ -124,6 +124,20 @@ TEST_F(Steps, RefuseValuesWithoutSpaceOrPastTheLimit) {
   }));
   Decide();
   EXPECT_TRUE(stored_[key_].deleted());
+}
+
+TEST_F(Steps, KeepOnlyBookkeepingOnceTheReserveIsUsedUp) {
+  EXPECT_TRUE(Change(1, Append("a")));
+  Decide(Space::kForBookkeeping);
+  const auto erase = [](View* view) {
+    view->Delete(0);
+    return Reply();
+  };
+  EXPECT_EQ(Change(2, erase).error().code, Errc::kReadOnly);
+  EXPECT_TRUE(Change(3, [&erase](View* view) {
+    view->UseReserve();
+    return erase(view);
+  }));
 }
 
 }  // namespace
