@@ -95,7 +95,7 @@ test('calls the times of a failing log restorable only if its destination has th
     [() => ({ log: window, logError: '' }), 'Restorable', 'The log fails: the round has failed'],
     [() => ({ log: [], logError: '' }), 'Not restorable', 'No table can be restored: the destination has no log'],
     [() => ({ log: [], logError: 'access denied' }), 'Not restorable', 'No table can be restored: access denied'],
-    [undefined, 'Unconfirmed', 'The destination cannot be read: not simulated'],
+    [undefined, 'Not restorable', 'No table can be restored: not simulated'],
   ]) {
     answers['/backups'] = listing;
     const tab = await open(url);
@@ -103,6 +103,11 @@ test('calls the times of a failing log restorable only if its destination has th
     await see(tab, text);
     await tab.context().close();
   }
+  const tab = await open(`${url}#jobs`);
+  await tab.route('**/backups?*', (route) => route.abort());
+  await tab.getByRole('link', { name: 'Overview' }).click();
+  await see(tab, 'The destination could not be checked');
+  await tab.context().close();
 });
 
 test('lists the jobs of all members newest first, with their times and tables', async () => {

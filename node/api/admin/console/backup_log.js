@@ -6,10 +6,11 @@ import { bytes, momentOf, plural, seconds } from './text.js';
 function verdictOf({ error }, destination) {
   if (!error) return { kind: 'Restorable' };
   if (!destination) return { kind: 'Unconfirmed' };
-  if (destination.problem)
-    return { kind: 'Unconfirmed', problem: `The destination cannot be read: ${destination.problem.message}` };
-  if (destination.log.length > 0) return { kind: 'Restorable' };
-  const why = destination.logError || 'the destination has no log';
+  const { log = [], logError, problem } = destination;
+  if (log.length > 0) return { kind: 'Restorable' };
+  if (problem && !problem.status)
+    return { kind: 'Unconfirmed', problem: `The destination could not be checked: ${problem.message}` };
+  const why = problem?.message || logError || 'the destination has no log';
   return { kind: 'Not restorable', problem: `No table can be restored: ${why}` };
 }
 
