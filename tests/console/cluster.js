@@ -1,5 +1,6 @@
 // Real nodes on the loopback interface.
 import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { createWriteStream, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -37,6 +38,7 @@ export class Cluster {
   address = (number) => `127.0.13.${number}`;
   admin = (number, path = '') => `http://${this.address(number)}:8091${path}`;
   store = (number, path) => `http://${this.address(number)}:8098${path}`;
+  path = (name) => join(this.#directory, name);
   pid = (number) => this.#processes.get(number).pid;
 
   /** Starts a node, which answers on its admin port when this resolves. */
@@ -72,9 +74,18 @@ export class Cluster {
     });
   }
 
+  /** Starts a member again with other settings. It is ready when this resolves. */
+  async restart(number, ...settings) {
+    const node = this.#processes.get(number);
+    node.kill();
+    await once(node, 'exit');
+    await this.start(number, ...settings);
+    await until(`node${number} is ready`, async () => (await fetch(this.admin(number, '/readyz'))).ok);
+  }
+
   /** Writes a file for a setting, and returns its path. */
   file(name, text) {
-    const path = join(this.#directory, name);
+    const path = this.path(name);
     writeFileSync(path, text);
     return path;
   }
@@ -93,6 +104,17 @@ export class Cluster {
       ...words,
     ]);
     return stdout;
+  }
+
+  /** Calls an operation at the DynamoDB port of node 1. */
+  async dynamodb(operation, request) {
+    const response = await fetch(`http://${this.address(1)}:8000/`, {
+      method: 'POST',
+      headers: { 'X-Amz-Target': `DynamoDB_20120810.${operation}` },
+      body: JSON.stringify(request),
+    });
+    const answer = await response.text();
+    if (!response.ok) throw new Error(answer);
   }
 
   /** Sends inline commands to the Redis port of node 1, and returns the replies as they came. */

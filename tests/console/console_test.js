@@ -116,40 +116,58 @@ testEachWay('shows names and values as text', async (url, way) => {
   await page.goto(`${url}#keys/siblings/carts`);
   await page.getByRole('link', { name: kStrange + way }).click();
   await see(page, '<img src=x onerror="alert(2)">');
-  await see(page, '\\u202ekey.exe');
+  await see(page, '<U+202E>key.exe');
   assert.equal(await page.locator('main img, main script').count(), 0);
 });
 
 test('prints names of any bytes so that one sees what they are', async () => {
   const names = ['a%5Cb%0A', '%FF%00x', 'n%C3%BCr', '%E2%80%AEfdp.exe', '%F0%9F%90%98'];
   const printed = await page.evaluate(async (encoded) => {
-    const { visible } = await import('./console/text.js');
+    const { visible } = await import('./console/visible.js');
     return encoded.map(visible);
   }, names);
-  assert.deepEqual(printed, ['a\\\\b\\n', '\\xff\\x00x', 'n\u00fcr', '\\u202efdp.exe', '\u{1f418}']);
+  assert.deepEqual(printed, ['a\\b<U+000A>', '<0xFF><U+0000>x', 'n\u00fcr', '<U+202E>fdp.exe', '\u{1f418}']);
 });
 
-test('prints no two names alike', async () => {
+test('prints only what can deceive as a code, and reads each name as it is printed', async () => {
+  const ordinary = ['u\u0308', '\u00fc', 'क्\u200dष', '1\ufe0f\u20e3', '葛\u{e0100}', '\u0600١', '\\xff', '<DD>'];
+  const scotland = '\u{1f3f4}\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}';
   const cases = {
-    'a%CD%8F': String.raw`a\u034f`, // Combining grapheme joiner.
-    'a%D8%9C': String.raw`a\u061c`, // Arabic letter mark.
-    'a%E3%85%A4': String.raw`a\u3164`, // Hangul filler.
-    'a%E2%A0%80': String.raw`a\u2800`, // Blank Braille pattern.
-    'a%EF%B8%8F': String.raw`a\ufe0f`, // Variation selector.
-    'a%F3%A0%81%81': String.raw`a\u{e0041}`, // Tag.
-    'a%EE%80%841': String.raw`a\ue0041`,
-    '%FF%FF': String.raw`\xff\xff`,
-    '%FF%5Cxff': String.raw`\xff\\xff`,
-    '%85': String.raw`\x85`,
-    '%C2%85': String.raw`\u0085`,
-    '%C3%BC': '\u00fc',
-    'u%CC%88': String.raw`u\u0308`,
+    'a%CD%8F': 'a<U+034F>', // Combining grapheme joiner.
+    'a%D8%9C': 'a<U+061C>', // Arabic letter mark.
+    'a%E3%85%A4': 'a<U+3164>', // Hangul filler.
+    'a%E2%A0%80': 'a<U+2800>', // Blank Braille pattern.
+    'a%EF%B8%8F': 'a<U+FE0F>', // Variation selector.
+    'a%E2%80%8Cb': 'a<U+200C>b', // A non-joiner between letters that do not join.
+    'a%F3%A0%81%81': 'a<U+E0041>', // Tag.
+    'a%E3%80%80': 'a<U+3000>',
+    '%FF%FF': '<0xFF><0xFF>',
+    '%FF%3C0xFF%3E': '<0xFF><U+003C>0xFF>',
+    '%3CU%2BD800%3E': '<U+003C>U+D800>',
+    '%85': '<0x85>',
+    '%C2%85': '<U+0085>',
+    ...Object.fromEntries([...ordinary, scotland].map((text) => [encodeURIComponent(text), text])),
   };
-  const printed = await page.evaluate(async (encoded) => {
-    const { visible } = await import('./console/text.js');
-    return encoded.map(visible);
+  const both = await page.evaluate(async (names) => {
+    const { typedName, visible } = await import('./console/visible.js');
+    return names.map(visible).map((printed) => [typedName(printed), printed]);
   }, Object.keys(cases));
-  assert.deepEqual(printed, Object.values(cases));
+  assert.deepEqual(both, Object.entries(cases));
+});
+
+test('finds a key as it is shown, and offers the other spelling of its accents', async () => {
+  await cluster.ctl('put', 'lww/typed/a\u200b\\b', 'unseen', '--w', '3');
+  await cluster.ctl('put', 'lww/typed/Rene\u0301e', 'decomposed', '--w', '3');
+  await page.goto(`${kPrefixed}#keys/lww/typed`);
+  const find = async (key) => {
+    await page.locator('.finder [name=key]').fill(key);
+    await page.getByRole('button', { name: 'Find' }).click();
+  };
+  await find(await page.getByRole('link', { name: /^a/ }).innerText());
+  await page.locator('.value pre', { hasText: 'unseen' }).waitFor();
+  await find('Ren\u00e9e');
+  await page.getByRole('link', { name: 'Try the other spelling' }).click();
+  await page.locator('.value pre', { hasText: 'decomposed' }).waitFor();
 });
 
 testEachWay('resolves siblings with the context of the read', async (url, way) => {
@@ -232,6 +250,9 @@ testEachWay('shows keys of Redis by their names, with kind, fields and time to l
   await until('the list is filtered', async () => (await keys()).length === 2);
   await page.getByRole('link', { name: 'user:all' }).click();
   await see(page, 'Set of 1 member');
+  await page.reload();
+  await until('the filter is part of the address', async () => (await keys()).length === 2);
+  assert.equal(await page.getByRole('searchbox').inputValue(), 'user:');
   await page.getByRole('link', { name: 'user:ann' }).click();
   await see(page, 'Hash of 2 fields');
   await see(page, /Time to live: \d+ min/);
@@ -438,7 +459,7 @@ test('shows metadata as UTF-8, and writes the same bytes again', async () => {
   const headers = { 'X-Riak-Meta-Author': author, 'X-Riak-Meta-*a%20b': '%20%C3%BC' };
   const showsAll = async () => {
     await see(page, /x-riak-meta-author: Zo\u00eb \u674e/);
-    await see(page, 'x-riak-meta-a b: \\x20\u00fc');
+    await see(page, 'x-riak-meta-a b: <U+0020>\u00fc');
   };
   for (const value of ['one', 'two']) await write(1, 'authors', value, null, headers);
   await page.goto(`${kPrefixed}#keys/siblings/carts/authors`);
@@ -452,7 +473,7 @@ test('shows metadata as UTF-8, and writes the same bytes again', async () => {
 
 test('tells names apart that differ only in spaces', async () => {
   const names = [' a', 'a ', 'a  b', 'a b', 'a\u00a0b'];
-  const shown = ['\\x20a', 'a\\x20', 'a\\x20\\x20b', 'a b', 'a\\u00a0b'].sort();
+  const shown = ['<U+0020>a', 'a<U+0020>', 'a<U+0020><U+0020>b', 'a b', 'a<U+00A0>b'].sort();
   for (const name of names) await cluster.ctl('put', `lww/spaces/${name}`, 'v', '--w', '3');
   await cluster.ctl('set', 'add', 'spaces/all', ...names);
   for (const [address, items] of [

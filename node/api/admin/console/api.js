@@ -1,7 +1,5 @@
 // Requests to the admin API of the node that serves this page. Paths are relative, so that the page works behind a prefix.
-
-const kToken = 'dynamo-token';
-const kUser = 'dynamo-user';
+import { login } from './login.js';
 
 export class Refusal extends Error {
   /** `who`: whose credentials are missing or wrong: 'administrator', 'user with all grants', 'user' or null. */
@@ -10,37 +8,6 @@ export class Refusal extends Error {
     this.status = status;
     this.who = who;
   }
-}
-
-// Headers take one character for each byte.
-const asBytes = (text) => String.fromCharCode(...new TextEncoder().encode(text));
-
-// Credentials stay in this tab.
-export const setToken = (token) => sessionStorage.setItem(kToken, asBytes(token));
-export const hasToken = () => sessionStorage.getItem(kToken) !== null;
-export const setUser = (name, password) => sessionStorage.setItem(kUser, btoa(asBytes(`${name}:${password}`)));
-export const forgetUser = () => sessionStorage.removeItem(kUser);
-
-/** Takes the credentials that `kubectl dynamo console` puts into the address, as #sign-in=TOKEN,USER. Both are in base64. */
-export function signInByAddress() {
-  const given = /^#sign-in=([A-Za-z\d+/=]*),([A-Za-z\d+/=]*)$/.exec(location.hash);
-  if (!given) return;
-  history.replaceState(null, '', '#overview');
-  if (given[1]) sessionStorage.setItem(kToken, atob(given[1]).trim());
-  if (given[2]) sessionStorage.setItem(kUser, given[2]);
-}
-
-/** The name that the user gave; null: none. */
-export function userName() {
-  const user = sessionStorage.getItem(kUser);
-  return user && new TextDecoder().decode(Uint8Array.from(atob(user).split(':')[0], (c) => c.charCodeAt(0)));
-}
-
-/** Forgets the credentials, and all that was read with them. */
-export function signOut() {
-  sessionStorage.removeItem(kToken);
-  forgetUser();
-  location.reload();
 }
 
 async function refusalOf(response) {
@@ -63,8 +30,7 @@ export const notOfNode = ({ status }) => new Refusal(status, `a proxy, not the n
 
 /** The response, if its status is one of `accept` or a success; otherwise throws a Refusal. */
 export async function request(path, { accept = [], headers = {}, ...options } = {}) {
-  const token = sessionStorage.getItem(kToken);
-  const user = sessionStorage.getItem(kUser);
+  const { token, user } = login;
   // See csrf_check.h. Authorization is left to proxies.
   const own = { 'Dynamo-Console': '1' };
   if (token) own['Admin-Authorization'] = `Bearer ${token}`;

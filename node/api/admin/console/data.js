@@ -218,11 +218,11 @@ async function orProblem(before, ask) {
 async function readUsage(task) {
   const path = `usage?table=${encodeURIComponent(shownTable)}`;
   // Without a user the keys are hidden. A wrong password is not sent again and again.
-  const withoutKeys = async () => ({ ...(await get(path)), needsUser: true });
+  const withoutKeys = async (keysRefusal) => ({ ...(await get(path)), keysRefusal });
   const usage = await orProblem(known.usage, async () => {
-    if (known.usage?.needsUser) return withoutKeys();
+    if (known.usage?.keysRefusal) return withoutKeys(known.usage.keysRefusal);
     return get(`client/${path}`).catch((problem) =>
-      problem.who === 'user' || problem.status === 426 ? withoutKeys() : Promise.reject(problem),
+      problem.who === 'user' || problem.status === 426 ? withoutKeys(problem) : Promise.reject(problem),
     );
   });
 
@@ -330,7 +330,7 @@ export function show(name, [id = null]) {
   schedule();
 }
 
-/** Reads everything again: after a change, and when credentials were given. */
+/** Reads everything again, after a change. */
 export function refresh() {
   known.problem = null;
   known.usage = null;

@@ -4,16 +4,20 @@ import { h } from './dom.js';
 /** For a button of a dialog. */
 export const closeWith = (answer) => (event) => event.target.closest('dialog').close(answer);
 
-/** Resolves to the answer with which the dialog was closed. A dialog belongs to the view on which it was opened. */
+export const closeDialog = () => document.querySelector('dialog[open]')?.close('');
+
+/** Resolves to the answer with which the dialog was closed. It replaces any other, and belongs to the present address. */
 export function showDialog(dialog) {
   return new Promise((resolve) => {
-    const withdraw = () => dialog.close('');
+    const { hash } = location;
+    const withdraw = () => location.hash !== hash && dialog.close('');
     addEventListener('hashchange', withdraw);
     dialog.addEventListener('close', () => {
       removeEventListener('hashchange', withdraw);
       dialog.remove();
       resolve(dialog.returnValue);
     });
+    closeDialog();
     document.body.append(dialog);
     dialog.showModal();
   });

@@ -51,6 +51,9 @@ export function morph(old, fresh) {
     return;
   }
   const version = old.dataset.version;
+  // After typing the attribute no longer decides. A new one comes from the address, as after Back.
+  if (old.nodeName === 'INPUT' && old.defaultValue !== fresh.defaultValue && old.value !== fresh.value)
+    old.value = fresh.value;
   for (const { name } of [...old.attributes]) {
     if (!fresh.hasAttribute(name) && name !== 'style') old.removeAttribute(name); // Scripts place things by style.
   }
@@ -81,6 +84,15 @@ export function bar(part, kind = '') {
   );
 }
 
-/** A link to another view of the console. */
 export const tableHead = (...cells) => h('thead', null, h('tr', null, cells));
+/** A link to another view of the console. */
 export const link = (to, ...children) => h('a', { href: `#${to}` }, ...children);
+
+/** For a search that has found nothing. `to`: the same search for the result of otherSpelling. */
+export const spellingHint = (to) =>
+  h(
+    'p',
+    { class: 'soft' },
+    'Unicode can store these letters in two ways that look alike. ',
+    link(to, 'Try the other spelling'),
+  );

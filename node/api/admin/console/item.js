@@ -1,7 +1,8 @@
 // The values of attributes, and a whole item as a tree or as JSON. Numbers stay text, so that they keep all digits.
 import { h } from './dom.js';
 import { closeWith, showDialog } from './dialog.js';
-import { plural, visibleString } from './text.js';
+import { plural } from './text.js';
+import { replaceUnseen, visibleLine, visibleString, visibleValue } from './visible.js';
 
 const kBranchesAtOnce = 200;
 const kTypes = {
@@ -29,28 +30,41 @@ function elementsOf(value) {
   return Array.isArray(payload) ? payload.map((each, i) => [i, type === 'L' ? each : { [type[0]]: each }]) : null;
 }
 
-function scalarText(value, most) {
+/** `show` makes text visible. */
+function scalarView(value, show) {
   const [type, payload] = partsOf(value);
-  return type === 'NULL' ? 'null' : payload === '' ? '(empty)' : visibleString(String(payload), most);
+  if (payload === '') return h('i', { class: 'soft' }, 'empty');
+  return h('bdi', { class: `of-${type}` }, type === 'NULL' ? 'null' : show(String(payload)));
 }
 
-/** On one line, in about `most` characters. */
-export function summaryOf(value, most) {
+/** On one line, in about `most` characters. Each string within has a background, since it may hold quotes and commas. */
+function nestedView(value, most) {
+  const [type, payload] = partsOf(value);
+  if (type === 'S') return h('bdi', { class: 'element' }, `"${visibleLine(payload, most)}"`);
   const elements = elementsOf(value);
-  if (elements === null) return scalarText(value, most);
-  const isMap = typeOf(value) === 'M';
-  let text = '';
+  if (elements === null) return scalarView(value, (text) => visibleLine(text, most));
+  const [open, close] = type === 'M' ? '{}' : '[]';
+  const all = h('span', { class: 'nested' }, open);
   for (const [i, [name, each]] of elements.entries()) {
-    if (i > 0) text += ', ';
-    if (text.length >= most) {
-      text += '…';
+    if (i > 0) all.append(', ');
+    const left = most - all.textContent.length;
+    if (left <= 0) {
+      all.append('…');
       break;
     }
-    const shown = summaryOf(each, most - text.length);
-    text += `${isMap ? `${visibleString(name, most)}: ` : ''}${typeOf(each) === 'S' ? `"${shown}"` : shown}`;
+    if (type === 'M') all.append(h('bdi', null, visibleString(name, most)), ': ');
+    all.append(nestedView(each, left));
   }
-  return isMap ? `{${text}}` : `[${text}]`;
+  all.append(close);
+  return all;
 }
+
+/** An attribute on one line, in about `most` characters. */
+export const summaryView = (value, most) =>
+  typeOf(value) === 'S' ? scalarView(value, (text) => visibleLine(text, most)) : nestedView(value, most);
+
+/** An attribute of a key, as it can be typed into a search. */
+export const keyView = (value) => scalarView(value, visibleString);
 
 /** JSON without the types. */
 function plainJson(value, indent = '') {
@@ -66,21 +80,26 @@ function plainJson(value, indent = '') {
 }
 
 // What one cannot see gets the escapes of JSON, so a copy is still the item.
-const withVisibleJson = (json) =>
-  json.replace(/(?!\n)[\p{C}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]/gu, (unseen) =>
-    unseen
-      .split('')
-      .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
-      .join(''),
-  );
+const jsonEscapesOf = (unseen) =>
+  unseen
+    .split('')
+    .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+    .join('');
+const withVisibleJson = (json) => replaceUnseen(json, (unseen) => (unseen === '\n' ? unseen : jsonEscapesOf(unseen)));
 
-function branch([name, value], depth) {
+function branch([name, value], depth, keyNames) {
   const type = typeOf(value);
   const elements = elementsOf(value);
   const label = h('bdi', { class: 'attribute' }, visibleString(String(name)));
   const kind = (...text) => h('span', { class: 'soft kind' }, typeName(type), text);
   if (elements === null)
-    return h('li', { class: 'leaf' }, label, h('bdi', { class: `of-${type}` }, scalarText(value)), kind());
+    return h(
+      'li',
+      { class: 'leaf' },
+      label,
+      keyNames.includes(name) ? keyView(value) : scalarView(value, visibleValue),
+      kind(),
+    );
   const isOpen = depth < 2 && elements.length <= 10;
   // An item can have a hundred thousand elements.
   const ontoggle = ({ currentTarget }) => {
@@ -90,15 +109,17 @@ function branch([name, value], depth) {
   return h('li', null, h('details', { open: isOpen, ontoggle }, summary, isOpen && branches(elements, depth + 1)));
 }
 
-function branches(elements, depth) {
+function branches(elements, depth, keyNames = []) {
   const list = h('ul', { class: 'tree' });
   const addFrom = (first) => {
     const end = first + kBranchesAtOnce;
-    list.append(...elements.slice(first, end).map((element) => branch(element, depth)));
+    list.append(...elements.slice(first, end).map((element) => branch(element, depth, keyNames)));
     if (end >= elements.length) return;
     const onclick = () => {
       list.lastChild.remove();
       addFrom(end);
+      list.children[end].tabIndex = -1;
+      list.children[end].focus();
     };
     list.append(
       h('li', null, h('button', { onclick }, `Show more of ${plural(elements.length - end, 'further element')}`)),
@@ -109,13 +130,13 @@ function branches(elements, depth) {
 }
 
 const kForms = {
-  Tree: (item) => branches(Object.entries(item), 0),
+  Tree: (item, keyNames) => branches(Object.entries(item), 0, keyNames),
   JSON: (item) => h('pre', null, withVisibleJson(plainJson({ M: item }))),
   'DynamoDB JSON': (item) => h('pre', null, withVisibleJson(JSON.stringify(item, null, 2))),
 };
 let chosenForm = 'Tree';
 
-/** Opens a dialog. `keyNames`: these attributes come first. `note`: about the item, or null. */
+/** Opens a dialog, and resolves when it is closed. `keyNames`: these attributes come first. `note`: about the item, or null. */
 export function showItem(item, keyNames, note) {
   const rank = ([name]) => (keyNames.includes(name) ? keyNames.indexOf(name) : keyNames.length);
   const ordered = Object.fromEntries(elementsOf({ M: item }).sort((a, b) => rank(a) - rank(b)));
@@ -124,10 +145,11 @@ export function showItem(item, keyNames, note) {
   const choose = (form) => {
     chosenForm = form;
     for (const button of choices.children) button.setAttribute('aria-pressed', String(button.textContent === form));
-    body.replaceChildren(kForms[form](ordered));
+    body.replaceChildren(kForms[form](ordered, keyNames));
   };
   choices.append(...Object.keys(kForms).map((form) => h('button', { onclick: () => choose(form) }, form)));
-  showDialog(
+  choose(chosenForm);
+  return showDialog(
     h(
       'dialog',
       { class: 'item', 'aria-labelledby': 'item' },
@@ -147,5 +169,4 @@ export function showItem(item, keyNames, note) {
       h('div', { class: 'buttons' }, h('button', { onclick: closeWith(''), autofocus: true }, 'Close')),
     ),
   );
-  choose(chosenForm);
 }

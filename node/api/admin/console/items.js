@@ -1,23 +1,43 @@
-// Finds the items of a table: by a Scan, by their key or that of an index, or by a SELECT.
-import { h, lazily, tableHead } from './dom.js';
-import { indexesOf, itemOf, kConditions, keyOf, kPageItems, searchByKey, searchByStatement } from './dynamodb.js';
-import { showItem, summaryOf, typeName, typeOf } from './item.js';
-import { plural, visibleString, whole } from './text.js';
+// The items of a table that the address asks for: the result of a search, and the item that is open.
+import { h, lazily, spellingHint, tableHead } from './dom.js';
+import { currentAddress, go } from './address.js';
+import {
+  indexNamed,
+  keyOf,
+  keyValuesOf,
+  kPageItems,
+  readItem,
+  searchByKey,
+  searchByStatement,
+  selectsFrom,
+} from './dynamodb.js';
+import { keyView, showItem, summaryView, typeName, typeOf } from './item.js';
+import { pagerView } from './pager.js';
+import { itemIn, searchAddress, searchIn } from './search.js';
+import { formOf, formView } from './search_form.js';
+import { plural, whole } from './text.js';
 import { problemView, signIn, userView } from './user.js';
+import { otherSpelling, typedText, visibleString } from './visible.js';
 
 const kColumnsMax = 50;
 const kCellLength = 60;
-const kKeyLength = 2048;
 
-// The form and the result of the table that is shown. null: none.
+// {tableID, version, form, result} of the table that is shown. null: none.
 let state = null;
-let searches = 0;
+let versions = 0;
 export const forgetItems = () => (state = null);
 
-const indexNamed = (table, name) => indexesOf(table).find(({ IndexName }) => IndexName === name);
+/** The address of the last search in the table, so that a look at its other parts loses none. */
+export const itemsAddress = (table) =>
+  state?.tableID === table.TableId ? state.result.address : `tables/${table.TableName}/items`;
 
-async function turnTo(first, changed) {
-  const { result } = state;
+// {hash, problem} of the item that was read for the address. null: none.
+let opened = null;
+addEventListener('hashchange', () => {
+  if (opened?.hash !== location.hash) opened = null;
+});
+
+async function turnTo(result, first, changed) {
   Object.assign(result, { isReading: true, problem: null });
   changed();
   try {
@@ -30,136 +50,43 @@ async function turnTo(first, changed) {
   changed();
 }
 
-function search(table, changed) {
-  const { form } = state;
-  const index = form.isStatement ? undefined : indexNamed(table, form.index);
+/** The result, which fills as the answers arrive. */
+function start(table, search, changed) {
+  const index = search.statement ? undefined : indexNamed(table, search.index);
   const keyNames = [...new Set([...keyOf(table, index), ...keyOf(table)].map(({ name }) => name))];
-  state.result = { id: ++searches, first: 0, keyNames, isOfStatement: form.isStatement };
+  const result = { version: ++versions, search, address: searchAddress(table, search), first: 0, keyNames };
   try {
-    state.result.found = form.isStatement ? searchByStatement(form.statement) : searchByKey(table, index, form);
-    turnTo(0, changed);
-  } catch (problem) {
-    state.result.problem = problem;
-    changed();
-  }
-}
-
-function keyFields(table, changed) {
-  const { form } = state;
-  const set = (name, valueOf) => (event) => {
-    form[name] = valueOf(event.target);
-    changed();
-  };
-  const chooseIndex = ({ target }) => {
-    Object.assign(form, { index: target.value, values: [], condition: '=', upper: '' });
-    changed();
-  };
-  const option = (value, chosen, text = value) => h('option', { value, selected: value === chosen }, text);
-  const input = (value, oninput) => h('input', { value, oninput, autocomplete: 'off', spellcheck: 'false' });
-  const key = keyOf(table, indexNamed(table, form.index));
-  const field = ({ name, type, sorts }, i) => [
-    sorts &&
-      i === key.length - 1 &&
-      h(
-        'label',
-        { class: 'narrow', 'data-key': `${form.index} condition` },
-        'Condition',
-        h(
-          'select',
-          { onchange: set('condition', ({ value }) => value) },
-          Object.keys(kConditions)
-            .filter((one) => type !== 'N' || one !== 'begins with')
-            .map((one) => option(one, form.condition)),
-        ),
-      ),
-    h(
-      'label',
-      { 'data-key': `${form.index} ${name}` },
-      h('bdi', null, visibleString(name)),
-      ` (${sorts ? 'sort' : 'partition'} key, ${type === 'B' ? 'Base64' : typeName(type).toLowerCase()})`,
-      input(form.values[i] ?? '', ({ target }) => (form.values[i] = target.value)),
-    ),
-  ];
-  const usable = indexesOf(table).filter(({ IndexStatus = 'ACTIVE' }) => IndexStatus === 'ACTIVE');
-  return [
-    usable.length > 0 &&
-      h(
-        'label',
-        null,
-        'Table or index',
-        h(
-          'select',
-          { onchange: chooseIndex },
-          option('', form.index, 'Table'),
-          usable.map(({ IndexName }) => option(IndexName, form.index, `Index ${IndexName}`)),
-        ),
-      ),
-    key.map(field),
-    form.condition === 'between' &&
-      h(
-        'label',
-        null,
-        'Upper limit',
-        input(form.upper, ({ target }) => (form.upper = target.value)),
-      ),
-    key.at(-1).sorts &&
-      h(
-        'label',
-        { class: 'tick' },
-        h('input', {
-          type: 'checkbox',
-          checked: form.descending,
-          onchange: set('descending', ({ checked }) => checked),
-        }),
-        'Descending',
-      ),
-  ];
-}
-
-function formView(table, changed) {
-  const { form } = state;
-  const onsubmit = (event) => {
-    event.preventDefault();
-    search(table, changed);
-  };
-  const way = (isStatement, text) => {
-    const onclick = () => {
-      form.isStatement = isStatement;
-      changed();
-    };
-    return h('button', { 'aria-pressed': String(form.isStatement === isStatement), onclick }, text);
-  };
-  const oninput = ({ target }) => (form.statement = target.value);
-  const statement = h('textarea', { rows: 3, required: true, spellcheck: 'false', oninput }, form.statement);
-  return [
-    h(
-      'div',
-      { class: 'range ways', role: 'group', 'aria-label': 'Find' },
-      way(false, 'By key'),
-      way(true, 'By SELECT'),
-    ),
-    h(
-      'form',
-      { class: 'search', onsubmit, 'data-key': String(form.isStatement) },
-      form.isStatement ? h('label', { class: 'statement' }, 'PartiQL', statement) : keyFields(table, changed),
-      h('button', { class: 'main' }, form.isStatement ? 'Run' : 'Find'),
-    ),
-  ];
-}
-
-// A statement may read another table, so its rows are shown as they are.
-async function open(table, result, row, changed) {
-  try {
-    const item = result.isOfStatement ? undefined : await itemOf(table, row);
-    const note = item === null ? 'The item has been deleted. These are the attributes that were listed.' : null;
-    showItem(item ?? row, result.keyNames, note);
+    result.found = search.statement ? searchByStatement(typedText(search.statement)) : searchByKey(table, search);
+    turnTo(result, 0, changed);
   } catch (problem) {
     result.problem = problem;
+  }
+  return result;
+}
+
+async function open(table, values, { address, keyNames }, changed) {
+  const own = (opened = { hash: location.hash, problem: null });
+  const isWanted = () => opened === own && location.hash === own.hash;
+  try {
+    const { Key, Item } = await readItem(table, values);
+    if (isWanted()) await showItem(Item ?? Key, keyNames, Item ? null : 'The table has no item with this key.');
+    if (isWanted()) go(address);
+  } catch (problem) {
+    own.problem = problem;
     changed();
   }
 }
 
-function rowsView(table, result, items, changed) {
+/** A row of a SELECT may be no item of this table. It then has no address, and is shown as it is. */
+function openerView(table, { search, keyNames }, row, number) {
+  const label = { 'aria-label': `Open item ${number}` };
+  const values = (!search.statement || selectsFrom(table, search.statement)) && keyValuesOf(table, row);
+  return values
+    ? h('a', { ...label, href: `#${searchAddress(table, search, values)}` }, 'Open')
+    : h('button', { ...label, onclick: () => showItem(row, keyNames, null) }, 'Open');
+}
+
+function rowsView(table, result, items) {
   const names = new Set(items.flatMap(Object.keys));
   const all = [...new Set([...result.keyNames.filter((name) => names.has(name)), ...[...names].sort()])];
   const columns = all.slice(0, kColumnsMax).map((name) => {
@@ -169,14 +96,15 @@ function rowsView(table, result, items, changed) {
   const cell = (item, { name, isKey, isNumber }) => {
     if (!Object.hasOwn(item, name)) return h('td');
     const type = typeOf(item[name]);
-    const text = summaryOf(item[name], isKey || type === 'N' ? kKeyLength : kCellLength);
-    const kind = isNumber ? 'number' : text.length > kCellLength + 20 && type !== 'N' ? 'long' : null;
-    return h('td', { class: kind, title: typeName(type) }, h('bdi', { class: `of-${type}` }, text));
+    const shown =
+      isKey && ['S', 'B'].includes(type)
+        ? keyView(item[name])
+        : summaryView(item[name], type === 'N' ? Infinity : kCellLength);
+    const kind = isNumber ? 'number' : shown.textContent.length > kCellLength + 20 && type !== 'N' ? 'long' : null;
+    return h('td', { class: kind, title: typeName(type) }, shown);
   };
   const row = (item, i) => {
-    const label = `Open item ${result.first + i + 1}`;
-    const onclick = () => open(table, result, item, changed);
-    const opener = h('td', { class: 'opener' }, h('button', { 'aria-label': label, onclick }, 'Open'));
+    const opener = h('td', { class: 'opener' }, openerView(table, result, item, result.first + i + 1));
     return h('tr', null, opener, ...columns.map((column) => cell(item, column)));
   };
   const head = ({ name, isKey, isNumber }) =>
@@ -205,54 +133,76 @@ function rowsView(table, result, items, changed) {
   ];
 }
 
-function resultView(table, changed) {
-  const { result } = state;
+function statusOf({ found, first, isReading }, count) {
+  if (isReading) return 'Reading…';
+  if (count === 0) return found.hasEnded ? 'No items.' : 'No items so far.';
+  return `Items ${whole(first + 1)} to ${whole(first + count)}${found.hasEnded ? ` of ${whole(found.items.length)}` : ''}`;
+}
+
+function itemsPager(result, count, changed) {
   const { found, first, isReading } = result;
-  if (!found) return null;
-  const items = found.items.slice(first, first + kPageItems);
-  const end = first + items.length;
-  const hasNext = found.items.length > end;
-  const button = (text, to) => h('button', { disabled: isReading, onclick: () => turnTo(to, changed) }, text);
-  const total = found.hasEnded ? ` of ${whole(found.items.length)}` : '';
-  const none = found.hasEnded ? 'No items.' : 'No items so far.';
+  const turn = (to) => !isReading && (() => turnTo(result, to, changed));
+  const hasNext = found.items.length > first + count;
+  const next =
+    hasNext || found.hasEnded || isReading
+      ? { text: 'Next items', turn: hasNext && turn(first + count) }
+      : { text: 'Search further', turn: turn(first) };
+  return pagerView(
+    { text: 'Previous items', turn: first > 0 && turn(first - kPageItems) },
+    next,
+    statusOf(result, count),
+  );
+}
+
+function otherSpellingView(table, { search, address }) {
+  const other = searchAddress(table, { ...search, values: search.values.map(otherSpelling) });
+  return other !== address && spellingHint(other);
+}
+
+function resultView(table, result, changed) {
+  const { found, first, problem } = result;
+  const items = found?.items.slice(first, first + kPageItems) ?? [];
+  if (problem && items.length === 0) return null;
   return [
-    items.length > 0 &&
-      lazily(`${result.id} ${first} ${end}`, h('div', { 'data-key': 'rows' }), () =>
-        rowsView(table, result, items, changed),
-      ),
-    (items.length > 0 || !result.problem) &&
-      h(
-        'p',
-        { class: 'pager' },
-        h(
-          'span',
-          { class: 'soft', role: 'status' },
-          isReading ? 'Reading…' : items.length > 0 ? `Items ${whole(first + 1)} to ${whole(end)}${total}` : none,
-        ),
-        first > 0 && button('Previous items', first - kPageItems),
-        hasNext && button('Next items', end),
-        !hasNext && !found.hasEnded && !isReading && button('Search further', first),
-      ),
+    itemsPager(result, items.length, changed),
+    items.length > 0
+      ? lazily(`${result.version} ${first} ${items.length}`, h('div', { 'data-key': 'rows' }), () =>
+          rowsView(table, result, items),
+        )
+      : found.hasEnded && otherSpellingView(table, result),
   ];
+}
+
+/** Starts what the address asks for, unless it has been started. */
+function followAddress(table, changed) {
+  const { parameters } = currentAddress();
+  const search = searchIn(parameters);
+  if (state?.tableID !== table.TableId || state.result.address !== searchAddress(table, search)) {
+    const result = start(table, search, changed);
+    state = { tableID: table.TableId, version: result.version, form: formOf(table, search), result };
+  }
+  const item = itemIn(parameters);
+  if (item.length > 0 && opened?.hash !== location.hash) open(table, item, state.result, changed);
 }
 
 export function itemsView(table, changed) {
   if (['CREATING', 'DELETING'].includes(table.TableStatus))
     return h('p', { class: 'soft' }, 'The table cannot be read now.');
-  if (state?.id !== table.TableId) {
-    const statement = `SELECT * FROM "${table.TableName}"`;
-    const form = { isStatement: false, statement, index: '', values: [], condition: '=', upper: '', descending: false };
-    state = { id: table.TableId, form };
-    search(table, changed);
-  }
-  const again = () => search(table, changed);
-  const { problem } = state.result;
+  followAddress(table, changed);
+  // The form stays, with its focus.
+  const find = (search) => {
+    state.result = start(table, search, changed);
+    go(state.result.address);
+    changed();
+  };
+  const problem = opened?.problem ?? state.result.problem;
+  if (problem?.who === 'user') return signIn();
   return h(
     'div',
-    { 'data-key': `items ${state.id}` },
-    formView(table, changed),
-    problem && (problem.who === 'user' ? signIn(again) : problemView(problem)),
-    resultView(table, changed),
-    userView(again),
+    { 'data-key': `items ${state.version}` },
+    formView(table, state.form, find, changed),
+    problem && problemView(problem),
+    resultView(table, state.result, changed),
+    userView(),
   );
 }

@@ -5,7 +5,8 @@ import { get, start } from './api.js';
 import { confirmed } from './dialog.js';
 import { mark } from './overview.js';
 import { nameOfChange, progressOf } from './ring.js';
-import { bytes, encode, list, momentOf, plural, seconds, visible, whole } from './text.js';
+import { bytes, encode, list, momentOf, plural, seconds, whole } from './text.js';
+import { visible } from './visible.js';
 
 const kTitles = {
   repair: 'Repair',

@@ -1,6 +1,7 @@
 // Buckets and their keys, page by page; and one key: its place on the ring, its copies, and its value or siblings.
 // Names are percent-encoded everywhere but on the screen, so that any bytes pass.
-import { h, s, lazily, link } from './dom.js';
+import { h, s, lazily, link, spellingHint } from './dom.js';
+import { addressOf, currentAddress, go } from './address.js';
 import { known } from './data.js';
 import { byName, get, notOfNode, request, requestKey } from './api.js';
 import { problemView, signIn, userView } from './user.js';
@@ -22,9 +23,9 @@ import {
   seconds,
   textOf,
   valueText,
-  visible,
   whole,
 } from './text.js';
+import { otherSpelling, typedName, visible } from './visible.js';
 
 // What was read for the names in the address; `problem` in place of what could not be read.
 const seen = { path: null, buckets: null, keys: null, object: null, where: null, filter: '' };
@@ -137,7 +138,7 @@ const stays = (listing, name, names = listing?.names) =>
 
 const bucketsOf = (type) => seen.buckets?.names?.map((name) => givenBucket(type, name));
 
-function open([type, bucket, key], changed) {
+function open([type, bucket, key], filter, changed) {
   const path = [type, bucket, key ?? []].flat().join('/');
   if (seen.path !== path) {
     const [oldType, oldBucket] = (seen.path ?? '').split('/');
@@ -145,9 +146,9 @@ function open([type, bucket, key], changed) {
     seen.path = path;
     if (type !== oldType || !stays(seen.buckets, bucket, bucketsOf(type))) seen.buckets = null;
     if (!isSameBucket || !stays(seen.keys, key)) seen.keys = null;
-    if (!isSameBucket) seen.filter = '';
     seen.object = seen.where = null;
   }
+  if (seen.filter !== filter) Object.assign(seen, { filter, keys: null });
   if (type && !seen.buckets) readBuckets(type, changed);
   if (bucket && !seen.keys) readKeys(type, bucket, changed);
   if (key !== undefined && !seen.object) readKey(type, bucket, key, changed);
@@ -165,14 +166,14 @@ const kFactMost = 200;
 const shortHeaderText = (value) => headerText(value.slice(0, kFactMost)) + (value.length > kFactMost ? '…' : '');
 
 /**
- * [name, value] of metadata as text. The node percent-encodes what a header cannot hold, and marks the name with '*'.
+ * [name, values] of metadata as text. The node percent-encodes what a header cannot hold, and marks the name with '*'.
  * Names are in lower case, since a browser tells no other for a single value.
  */
 function metadataText([written, value]) {
   const name = written.toLowerCase();
   const [, prefix, encoded] = name.match(/^(x-riak-(?:meta|index)-)\*(.*)$/i) ?? [];
-  if (!prefix) return [name, headerText(value)];
-  return [prefix + visible(encoded), value.split(', ').map(visible).join(', ')];
+  if (!prefix) return [name, [headerText(value)]];
+  return [prefix + visible(encoded), value.split(', ').map(visible)];
 }
 
 /** Asks `question`, then replaces the values that are on the screen now. `fields`: headers of siblings. */
@@ -285,12 +286,11 @@ function readAgain(changed) {
   changed();
 }
 
-function filterView(type, bucket, changed) {
+function filterView(bucket, changed) {
   const onsubmit = (event) => {
     event.preventDefault();
-    seen.filter = event.target.elements.filter.value;
     seen.keys = null;
-    readKeys(type, bucket, changed);
+    go(addressOf(currentAddress().path, { filter: event.target.elements.filter.value }));
     changed();
   };
   return h(
@@ -455,8 +455,15 @@ function metadataView(fields, among) {
   const fits = ([name, value]) => (left -= name.length + value.length) >= 0;
   const shown = all.slice(0, Math.ceil(kMetadataMost / among)).filter(fits);
   const hidden = all.length - shown.length;
+  const line = ([name, values]) =>
+    h(
+      'p',
+      { class: 'soft' },
+      `${name}: `,
+      values.map((value, i) => [i > 0 && ', ', h('bdi', { class: values.length > 1 && 'element' }, value)]),
+    );
   return [
-    ...shown.map(metadataText).map(([name, value]) => h('p', { class: 'soft' }, `${name}: `, h('bdi', null, value))),
+    ...shown.map(metadataText).map(line),
     hidden > 0 && h('p', { class: 'soft' }, `${plural(hidden, 'metadata field')} not shown`),
   ];
 }
@@ -564,10 +571,21 @@ function dataView({ type, value }) {
   );
 }
 
+function missingView([type, bucket, key]) {
+  const text = textOf(bytesOf(key));
+  const other = text && otherSpelling(text);
+  return h(
+    'div',
+    null,
+    h('p', null, 'There is no such key.'),
+    other !== text && spellingHint(`keys/${type}/${bucket}/${encode(other)}`),
+  );
+}
+
 function valuesView(names, object, changed) {
   if (!object || object.reading) return h('p', { class: 'soft' }, 'Reading.');
   if (object.problem) return problemView(object.problem);
-  if (object.missing) return h('p', null, object.context ? 'Deleted.' : 'There is no such key.');
+  if (object.missing) return object.context ? h('p', null, 'Deleted.') : missingView(names);
   if (object.redis) return redisKeyView(object);
   if (object.data) return dataView(object.data);
   const { siblings, refused, version } = object;
@@ -599,20 +617,19 @@ function typeLabel({ name, policy, datatype }) {
 
 function finder(names, changed) {
   const [type = 'default', bucket = '', key = ''] = names;
-  const text = (encoded) => textOf(bytesOf(encoded))?.replace(/[\r\n]/g, '') ?? '';
-  const shown = [text(type), isLiteral(type, bucket) ? bucket : text(bucket), text(key)];
+  const shown = [textOf(bytesOf(type)), isLiteral(type, bucket) ? bucket : visible(bucket), visible(key)];
   const onsubmit = (event) => {
     event.preventDefault();
     const { elements } = event.target;
     const typed = ['type', 'bucket', 'key'].map((name) => elements[name].value);
     readAgain(changed);
-    // An unchanged field keeps its part of the address, since the fields cannot hold every name.
+    // An unchanged field keeps its part of the address, since an empty field can mean the empty name.
     if (names[0] && typed.every((name, i) => name === shown[i])) return;
-    const parts = typed.map((name, i) => (name === shown[i] && names[i] ? names[i] : encode(name)));
+    const parts = typed.map((name, i) => (name === shown[i] && names[i] ? names[i] : typedName(name)));
     if (parts[1] === '') parts.pop();
     if (isLiteral(typed[0], typed[1])) parts[1] = typed[1];
-    else if (isLiteral(type, bucket)) parts[1] = encode(typed[1]);
-    location.hash = `keys/${parts.join('/').replace(/\/+$/, '')}`;
+    else if (isLiteral(type, bucket)) parts[1] = typedName(typed[1]);
+    go(`keys/${parts.join('/').replace(/\/+$/, '')}`);
   };
   return h(
     'form',
@@ -656,24 +673,20 @@ export function keysView(address, changed) {
   if (!known.topology) return h('p', { class: 'soft' }, 'Reading the bucket types.');
   const parts = namesIn(address);
   const [type, bucket, key] = parts;
-  open(parts, changed);
+  const filter = currentAddress().parameters.get('filter') ?? '';
+  open(parts, filter, changed);
   const again = (what) => () => {
     seen[what] = null;
     changed();
   };
   if ([seen.buckets, seen.keys, seen.object].some((answer) => answer?.problem?.who === 'user')) {
-    return h(
-      'div',
-      { class: 'keys', 'data-key': 'sign-in' },
-      h('h1', null, 'Keys'),
-      signIn(() => readAgain(changed)),
-    );
+    return h('div', { class: 'keys', 'data-key': 'sign-in' }, h('h1', null, 'Keys'), signIn());
   }
   return h(
     'div',
     { class: 'keys', 'data-key': 'keys' },
     h('h1', null, 'Keys'),
-    userView(() => readAgain(changed)),
+    userView(),
     finder(parts, changed),
     !type &&
       h(
@@ -700,8 +713,8 @@ export function keysView(address, changed) {
         namesView({
           title: 'Keys',
           of: seen.keys,
-          filter: isDatabase(type, bucket) && filterView(type, bucket, changed),
-          linkTo: (name) => `${type}/${bucket}/${name}`,
+          filter: isDatabase(type, bucket) && filterView(bucket, changed),
+          linkTo: (name) => addressOf(`${type}/${bucket}/${name}`, { filter }),
           current: key,
           again: again('object'),
           more: () => readKeys(type, bucket, changed),

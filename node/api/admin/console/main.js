@@ -1,7 +1,9 @@
 // The frame of the page: which view is shown, and what comes before any of them.
 import { h, link, morphChildren } from './dom.js';
-import { known, needsAdministrator, onChange, refresh, show } from './data.js';
-import { hasToken, setToken, signInByAddress, signOut, userName } from './api.js';
+import { known, needsAdministrator, onChange, show } from './data.js';
+import { login, signInWithToken, signOut, userName } from './login.js';
+import { currentAddress } from './address.js';
+import { closeDialog } from './dialog.js';
 import { mark, overviewView } from './overview.js';
 import { memberView } from './member.js';
 import { ringView } from './ring.js';
@@ -27,16 +29,14 @@ const kViews = {
 };
 
 const place = () => {
-  const [view, ...parts] = location.hash.slice(1).split('/');
+  const [view, ...parts] = currentAddress().path.split('/');
   return Object.hasOwn(kViews, view) ? [view, parts] : ['overview', []];
 };
 
 function askForToken() {
   const onsubmit = (event) => {
     event.preventDefault();
-    setToken(event.target.elements.token.value.trim());
-    refresh();
-    changed();
+    signInWithToken(event.target.elements.token.value.trim());
   };
   return h(
     'form',
@@ -51,17 +51,17 @@ function askForToken() {
       h('code', null, 'CLUSTER-admin'),
       ". The token stays in this tab. A node without a token needs an administrator's certificate in this browser.",
     ),
-    hasToken() && h('p', { class: 'problem', role: 'alert' }, 'The node does not accept this token.'),
+    login.token !== null && h('p', { class: 'problem', role: 'alert' }, 'The node does not accept this token.'),
     h('label', null, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
     h('button', { class: 'main' }, 'Show the cluster'),
   );
 }
 
 const askForUser = () =>
-  signIn(() => {
-    refresh();
-    changed();
-  }, 'This node has no admin token. Sign in as a user with all grants.');
+  signIn(
+    'This node has no admin token. Sign in as a user with all grants.',
+    'This user lacks a grant, or the name or the password is wrong.',
+  );
 
 const noCluster = () =>
   h(
@@ -89,7 +89,7 @@ const noCluster = () =>
       'pre',
       null,
       `dynamoctl --admin ${known.self?.adminAddress || '127.0.0.1:8091'} ` +
-        `${hasToken() && !known.inPod ? '--admin-token-file FILE ' : ''}cluster create ` +
+        `${login.token && !known.inPod ? '--admin-token-file FILE ' : ''}cluster create ` +
         `--members ${known.self?.peerAddress ?? '127.0.0.1:8099'}`,
     ),
   );
@@ -147,7 +147,7 @@ function header(view) {
         .map(([id, [title]]) => h('a', { href: `#${id}`, 'aria-current': id === view ? 'page' : null }, title)),
     ),
     known.self && h('span', { class: 'soft seen' }, 'as seen by ', h('bdi', null, known.self.name)),
-    (hasToken() || userName()) && h('button', { class: 'quiet', onclick: signOut }, 'Sign out'),
+    (login.token !== null || userName !== null) && h('button', { class: 'quiet', onclick: signOut }, 'Sign out'),
   ];
 }
 
@@ -179,6 +179,7 @@ function speak() {
 function draw() {
   const [view, parts] = place();
   const secret = needsAdministrator();
+  if (secret) closeDialog();
   morphChildren(
     document.getElementById('header'),
     secret ? [h('span', { class: 'brand' }, 'Dynamo')] : header(view).filter(Boolean),
@@ -194,16 +195,17 @@ function changed() {
   frame = requestAnimationFrame(draw);
 }
 
-signInByAddress();
+let shownPath = currentAddress().path;
 onChange(changed);
 addEventListener('hashchange', () => {
-  signInByAddress();
+  changed();
+  if (currentAddress().path === shownPath) return; // Another search in the same view.
+  shownPath = currentAddress().path;
   if (place()[0] !== 'keys') forgetKeys();
   if (place()[0] !== 'tables' || !place()[1][0]) forgetItems();
   show(...place());
   scrollTo(0, 0);
   forgetScroll();
-  changed();
 });
 addEventListener('resize', changed);
 show(...place());

@@ -2,19 +2,8 @@
 // with '%' is a stored name: see node/core/redis/key_name.h.
 import { h, lazily, tableHead } from './dom.js';
 import { byName, get, jsonOf, requestKey } from './api.js';
-import {
-  bytes,
-  bytesOf,
-  encode,
-  momentOf,
-  plural,
-  seconds,
-  textOf,
-  valueText,
-  visible,
-  visibleText,
-  whole,
-} from './text.js';
+import { bytes, bytesOf, momentOf, plural, seconds, textOf, valueText, whole } from './text.js';
+import { typedName, visible, visibleText } from './visible.js';
 
 const kItemsMost = 1000; // Fields or members, on the screen.
 const kItemBytesMost = 1000;
@@ -41,7 +30,7 @@ export function givenBucket(type, stored) {
 /** Adds the next page of names to `before`, in order. `filter`: a part of the name, or with a * a pattern. */
 export async function nextKeys(database, filter, before) {
   const pattern = filter.includes('*') ? filter : `*${filter.replace(/[?[\\]/g, '\\$&')}*`;
-  const page = await get(byName('redis', { bucket: database, match: encode(pattern), after: before?.next }));
+  const page = await get(byName('redis', { bucket: database, match: typedName(pattern), after: before?.next }));
   const { compare } = new Intl.Collator('en', { numeric: true });
   const names = [...(before?.names ?? []), ...page.keys].map((name) => [textOf(bytesOf(name)) ?? name, name]);
   const inPart = before?.inPart || page.no_majority;

@@ -4,9 +4,10 @@ import { known, kSlotMs } from './data.js';
 import { chart, pointed } from './chart.js';
 import { indexesOf, keyOf } from './dynamodb.js';
 import { typeName } from './item.js';
-import { itemsView } from './items.js';
+import { itemsAddress, itemsView } from './items.js';
 import { factsView } from './member.js';
-import { bytes, micros, momentOf, plural, rate, visibleString } from './text.js';
+import { bytes, micros, momentOf, plural, rate } from './text.js';
+import { visibleString } from './visible.js';
 import { gapsView, keysView, kRates, rateCell, rateHead, tasksView } from './usage.js';
 import { problemView } from './user.js';
 
@@ -138,8 +139,9 @@ export function tableView(name, wanted, changed) {
   const part = Object.hasOwn(kParts, wanted) ? wanted : 'items';
   const { problem, ...described } = known.described.get(name) ?? {};
   const { table, tasks } = described;
+  const addressOf = (id) => (id === 'items' ? itemsAddress(table) : `tables/${name}/${id}`);
   const tab = ([id, [title]]) =>
-    h('a', { href: `#tables/${name}/${id}`, 'aria-current': id === part ? 'page' : null }, title);
+    h('a', { href: `#${addressOf(id)}`, 'aria-current': id === part ? 'page' : null }, title);
   const summary = table && [table.TableStatus.toLowerCase(), sizeText(table.ItemCount, table.TableSizeBytes)];
   return h(
     'div',

@@ -1,7 +1,9 @@
 // The list of the tables of the DynamoDB API.
 import { h, link, tableHead } from './dom.js';
+import { addressOf, currentAddress, replaceAddress } from './address.js';
 import { describeTables, known } from './data.js';
 import { indexesOf } from './dynamodb.js';
+import { pagerView } from './pager.js';
 import { tableView } from './table.js';
 import { bytes, plural, whole } from './text.js';
 import { gapsView, kRates, rateCell, rateHead, tableLink } from './usage.js';
@@ -15,7 +17,23 @@ const kColumns = kRates
   .filter(({ head }) => head in kMinor)
   .map((column) => ({ ...column, minor: kMinor[column.head] }));
 const kOrders = { name: 'By name', busy: 'Busiest first' };
-const chosen = { filter: '', order: 'name', first: 0 };
+
+function chosenInAddress() {
+  const { parameters } = currentAddress();
+  const page = parseInt(parameters.get('page'), 10);
+  return {
+    filter: parameters.get('filter') ?? '',
+    order: parameters.get('order') === 'busy' ? 'busy' : 'name',
+    first: page > 1 ? (page - 1) * kPageTables : 0,
+  };
+}
+
+const listAddress = ({ filter, order, first }) =>
+  addressOf('tables', {
+    filter,
+    order: order === 'name' ? '' : order,
+    page: first > 0 ? `${first / kPageTables + 1}` : '',
+  });
 
 function row(name, usage) {
   const table = known.described.get(name)?.table;
@@ -38,8 +56,9 @@ function row(name, usage) {
 }
 
 function listView(all, changed) {
+  const chosen = chosenInAddress();
   const choose = (change) => {
-    Object.assign(chosen, { first: 0 }, change);
+    replaceAddress(listAddress({ ...chosenInAddress(), first: 0, ...change }));
     changed();
   };
   const usage = new Map(known.usage?.tables?.map((one) => [one.name, one]));
@@ -52,7 +71,7 @@ function listView(all, changed) {
   describeTables(page);
   const order = ([id, text]) =>
     h('button', { 'aria-pressed': String(id === chosen.order), onclick: () => choose({ order: id }) }, text);
-  const turn = (text, to) => h('button', { onclick: () => choose({ first: to }) }, text);
+  const turn = (text, to) => ({ text, turn: to >= 0 && to < names.length && (() => choose({ first: to })) });
   const heads = [
     h('th', { scope: 'col' }, 'Name'),
     h('th', { scope: 'col', class: 'minor' }, 'Has'),
@@ -67,6 +86,13 @@ function listView(all, changed) {
       { class: 'search' },
       h('label', null, 'Filter', h('input', { type: 'search', value: chosen.filter, oninput, autocomplete: 'off' })),
       h('div', { class: 'range', role: 'group', 'aria-label': 'Order' }, Object.entries(kOrders).map(order)),
+    ),
+    pagerView(
+      turn('Previous tables', first - kPageTables),
+      turn('Next tables', first + kPageTables),
+      page.length > 0
+        ? `Tables ${whole(first + 1)} to ${whole(first + page.length)} of ${whole(names.length)}`
+        : 'No table matches.',
     ),
     page.length > 0 &&
       h(
@@ -83,19 +109,6 @@ function listView(all, changed) {
           ),
         ),
       ),
-    h(
-      'p',
-      { class: 'pager' },
-      h(
-        'span',
-        { class: 'soft', role: 'status' },
-        page.length > 0
-          ? `Tables ${whole(first + 1)} to ${whole(first + page.length)} of ${whole(names.length)}`
-          : 'No table matches.',
-      ),
-      first > 0 && turn('Previous tables', first - kPageTables),
-      first + kPageTables < names.length && turn('Next tables', first + kPageTables),
-    ),
   ];
 }
 

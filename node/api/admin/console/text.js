@@ -77,45 +77,6 @@ export function textOf(data, stream = false) {
 
 const hex = (code, digits) => code.toString(16).padStart(digits, '0');
 
-/** No two characters have the same code, and \x80 to \xff are left to bytes that are no text. */
-function codeOf(c) {
-  const code = c.codePointAt(0);
-  if (code < 0x80) return c === '\\' ? '\\\\' : c === '\n' ? '\\n' : `\\x${hex(code, 2)}`;
-  return code > 0xffff ? `\\u{${hex(code, 5)}}` : `\\u${hex(code, 4)}`;
-}
-
-function byteText(byte) {
-  if (byte >= 0x80) return `\\x${hex(byte, 2)}`;
-  return String.fromCharCode(byte).replace(/[^!-~]|\\/, codeOf);
-}
-
-// Controls, marks of format and direction, private and unassigned characters, separators of lines, what fonts are told
-// to leave out, and three symbols that are blank.
-const kUnseen = /[\\\p{C}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u2800\ufffc\u{1d159}]/gu;
-
-/** Text with a backslash, and what one cannot see, as their code. */
-export function visibleText(encoded) {
-  const data = bytesOf(encoded);
-  return textOf(data)?.replace(kUnseen, codeOf) ?? [...data].map(byteText).join('');
-}
-
-function withVisibleSpaces(visibleOtherwise) {
-  const name = visibleOtherwise.replace(/\p{Zs}+/gu, (spaces, at, text) =>
-    spaces === ' ' && at > 0 && at < text.length - 1 ? spaces : [...spaces].map(codeOf).join(''),
-  );
-  // A letter with a separate accent looks like the letter that has it.
-  return name === name.normalize() ? name : name.replace(/\P{ASCII}/gu, codeOf);
-}
-
-/** The same for a name, in which only a single space between words stays a space: what one sees is the name. */
-export const visible = (encoded) => withVisibleSpaces(visibleText(encoded));
-
-/** Like visible, for text that is not encoded. An ellipsis stands for all after `most` code units. */
-export function visibleString(text, most = Infinity) {
-  const kept = text.length > most ? text.slice(0, most).replace(/[\ud800-\udbff]$/, '') + '\u2026' : text;
-  return withVisibleSpaces(kept.replace(kUnseen, codeOf));
-}
-
 /** Like encodeURIComponent, but also as the node encodes names. */
 export const encode = (text) =>
   encodeURIComponent(text).replace(/[!'()*]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`);

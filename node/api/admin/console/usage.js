@@ -1,7 +1,8 @@
 // Who uses the cluster: the busiest tables, bucket types and users, the hottest keys, and slow requests.
 import { h, bar, link, tableHead } from './dom.js';
-import { known, refresh } from './data.js';
-import { bytes, list, micros, momentOf, plural, rate, visible, visibleString, whole } from './text.js';
+import { known } from './data.js';
+import { bytes, list, micros, momentOf, plural, rate, whole } from './text.js';
+import { visible, visibleString } from './visible.js';
 import { problemView, signIn, userView } from './user.js';
 
 const kRows = 10;
@@ -102,8 +103,14 @@ const phasesText = (request) =>
     .map(([name, percent]) => `${name}\u00a0${whole(percent)}%`)
     .join(', ');
 
+function loginView(keysRefusal) {
+  if (!keysRefusal) return userView();
+  if (keysRefusal.who === 'user') return signIn('To see the keys, sign in as a user who may read them.');
+  return h('p', { class: 'soft' }, `The keys are hidden. ${keysRefusal.message}`);
+}
+
 /** The hot keys and the slow requests of an answer of /usage. */
-export function keysView({ hotKeys, slowRequests, needsUser }, changed) {
+export function keysView({ hotKeys, slowRequests, keysRefusal }, changed) {
   const hot = {
     title: 'Hottest keys',
     note: 'of the last minute',
@@ -137,12 +144,7 @@ export function keysView({ hotKeys, slowRequests, needsUser }, changed) {
     ],
   };
   const hasKeys = hotKeys.length + slowRequests.length > 0;
-  return [
-    listView(hot, changed),
-    listView(slow, changed),
-    hasKeys &&
-      (needsUser ? signIn(refresh, 'To see the keys, sign in as a user who may read them.') : userView(refresh)),
-  ];
+  return [listView(hot, changed), listView(slow, changed), hasKeys && loginView(keysRefusal)];
 }
 
 /** What is wrong with the last answer of /usage. */

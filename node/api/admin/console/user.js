@@ -1,40 +1,42 @@
 // The user as whom the console reads objects and items.
 import { h } from './dom.js';
-import { forgetUser, setUser, userName } from './api.js';
+import { signInAsUser, signOutUser, userName } from './login.js';
 
-export function signIn(readAgain, why = 'To access objects, sign in as a user with the required grants.') {
+/** The form for a request that the node has refused for its login. `fault`: what is wrong if the request had a user. */
+export function signIn(
+  why = 'To access objects, sign in as a user with the required grants.',
+  fault = 'The name or the password is wrong.',
+) {
   const onsubmit = (event) => {
     event.preventDefault();
-    setUser(event.target.elements.user.value.trim(), event.target.elements.password.value);
-    readAgain();
+    signInAsUser(event.target.elements.user.value.trim(), event.target.elements.password.value);
   };
-  const tried = userName();
+  const hasTried = userName !== null;
   return h(
     'form',
     { class: 'sign-in', onsubmit },
     h('p', null, why),
-    tried !== null && h('p', { class: 'problem', role: 'alert' }, 'The name or the password is wrong.'),
-    h('label', null, 'User', h('input', { name: 'user', value: tried, autocomplete: 'username', required: true })),
-    h('label', null, 'Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),
+    hasTried && h('p', { class: 'problem', role: 'alert' }, fault),
+    h('label', null, 'User', h('input', { name: 'user', value: userName, autocomplete: 'username', required: true })),
+    h(
+      'label',
+      null,
+      'Password',
+      h('input', { name: 'password', type: 'password', autocomplete: 'current-password', autofocus: hasTried }),
+    ),
     h('button', { class: 'main' }, 'Sign in'),
   );
 }
 
-export function userView(readAgain) {
-  const onclick = () => {
-    forgetUser();
-    readAgain();
-  };
-  const name = userName();
-  return h(
+export const userView = () =>
+  h(
     'p',
     { class: 'soft' },
-    name !== null && [
+    userName !== null && [
       'Signed in as ',
-      h('bdi', null, name),
-      h('button', { class: 'quiet', onclick }, 'Change the user'),
+      h('bdi', null, userName),
+      h('button', { class: 'quiet', onclick: signOutUser }, 'Change the user'),
     ],
   );
-}
 
 export const problemView = (problem) => h('p', { class: 'problem', role: 'alert' }, problem.message);
