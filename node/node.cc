@@ -40,7 +40,7 @@ StoreSettings StoreSettingsOf(const NodeConfig& config, const Sizing& sizing, co
   settings.value_bytes_max = sizing.service.object_bytes_max;
   settings.syncer.interval = config.sync_interval;
   settings.cores = static_cast<int>(UsableCores());
-  settings.reader_threads = std::clamp(4 * settings.cores, 4, 64);
+  settings.reader_threads = ReaderThreads(sizing.budget_bytes, UsableCores());
   return settings;
 }
 

@@ -4,7 +4,6 @@
 #include <bit>
 
 #include "common/base/largest_value.h"
-#include "node/adapter/host/machine.h"
 #include "node/core/version/object_cache.h"
 
 namespace dynamo {
@@ -39,13 +38,17 @@ ServiceConfig FitService(ServiceConfig service, uint64_t budget, uint64_t given,
 
 }  // namespace
 
-// Leaves one core for the kernel, compactions and syncs. Memory also limits the number, since a
-// container may see all cores of a large host but have little memory.
-uint32_t ShardCount(const NodeConfig& config) {
+// Leaves one core for the kernel, compactions and syncs.
+uint32_t ShardCount(const NodeConfig& config, uint32_t cores) {
   if (config.shards > 0) return config.shards;
-  const uint64_t memory =
-      config.memory_budget_bytes != 0 ? config.memory_budget_bytes : MemoryLimitBytes().value_or(UINT64_MAX);
-  return static_cast<uint32_t>(std::clamp<uint64_t>(memory / kMemoryBudgetMin, 1, std::max(1u, UsableCores() - 1)));
+  const uint64_t of_budget = MemoryBudget(config) / kMemoryBudgetMin;
+  return static_cast<uint32_t>(std::clamp<uint64_t>(of_budget, 1, std::max(1u, cores - 1)));
+}
+
+int ReaderThreads(uint64_t budget_bytes, uint32_t cores) {
+  constexpr uint64_t kReadersOfACore = 4, kBudgetOfAReader = 32 * kMebibyte;
+  const uint64_t of_budget = std::clamp<uint64_t>(budget_bytes / kBudgetOfAReader, 8, 64);
+  return static_cast<int>(std::min(kReadersOfACore * cores, of_budget));
 }
 
 uint64_t MemoryBudget(const NodeConfig& config) {

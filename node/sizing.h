@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "node/adapter/host/machine.h"
 #include "node/adapter/rocksdb/rocksdb_options.h"
 #include "node/config.h"
 
@@ -19,7 +20,10 @@ inline constexpr uint64_t kBytesOfAConnection = 32u << 10;
 // In addition: four buffers of a record each, and a session.
 inline constexpr uint64_t kBytesOfTls = 80u << 10;
 
-uint32_t ShardCount(const NodeConfig& config);
+// Each thread has an arena and a cache of the allocator, so the budget limits these numbers on a host with many cores.
+uint32_t ShardCount(const NodeConfig& config, uint32_t cores = UsableCores());
+int ReaderThreads(uint64_t budget_bytes, uint32_t cores);
+
 uint64_t MemoryBudget(const NodeConfig& config);
 
 // In bytes, for the whole node. The shares add up to the budget.

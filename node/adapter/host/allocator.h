@@ -1,5 +1,5 @@
 // Settings of jemalloc, so that memory which a node has freed does not add up to more than its budget. They have no
-// effect with another allocator.
+// effect with another allocator. A program that uses any of them gets no transparent huge pages.
 #pragma once
 
 namespace dynamo {

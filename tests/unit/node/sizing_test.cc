@@ -27,6 +27,20 @@ TEST(Sizing, ThreeNodesFitOnOneHostByDefault) {
   EXPECT_EQ(MemoryBudget(WithMemory(1u << 30)), 1u << 30);
 }
 
+TEST(Sizing, TheBudgetLimitsTheThreadsOnALargeHost) {
+  constexpr uint32_t kManyCores = 1u << 20;
+  EXPECT_EQ(ShardCount(WithMemory(256u << 20), kManyCores), 2u);
+  EXPECT_EQ(ShardCount(NodeConfig(), kManyCores), ShardCount(WithMemory(MemoryBudget(NodeConfig())), kManyCores));
+  EXPECT_EQ(ReaderThreads(128u << 20, kManyCores), 8);
+  EXPECT_EQ(ReaderThreads(1u << 30, kManyCores), 32);
+  EXPECT_EQ(ReaderThreads(uint64_t{1} << 40, kManyCores), 64);
+}
+
+TEST(Sizing, TheCoresLimitTheThreadsOfALargeBudget) {
+  EXPECT_EQ(ShardCount(WithMemory(uint64_t{1} << 40), /*cores=*/4), 3u);
+  EXPECT_EQ(ReaderThreads(uint64_t{1} << 40, /*cores=*/1), 4);
+}
+
 Sizing SizingOf(uint64_t mib, uint32_t shards = 1) {
   NodeConfig config = WithMemory(mib << 20);
   config.shards = shards;
