@@ -9,8 +9,10 @@
 #include <filesystem>
 #include <string_view>
 #include <system_error>
+#include <thread>
 #include <utility>
 
+#include "common/base/backoff.h"
 #include "common/base/rfc3339.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
@@ -31,6 +33,25 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kDomains{
                                                                                  {"us-isof-", "csp.hci.ic.gov"}}};
 
 bool MayPass(int status) { return status >= 500 || status == 429; }
+
+// STS refuses a valid token while it cannot fetch the keys of the token's issuer. A wrong setup gets the same answer,
+// so the tries end soon enough for people and the operator to see the error.
+Result<http::Answer> SendToTokenService(AwsClient* service, const http::Request& request) {
+  constexpr int kTokenTriesMax = 4;
+  Backoff backoff(std::chrono::milliseconds(200), std::chrono::seconds(1));
+  for (int attempt = 1;; ++attempt) {
+    Result<http::Answer> answer = service->Send(request);
+    if (!answer || attempt == kTokenTriesMax) return answer;
+    if (XmlDocument(answer->body).Text("//Code") != "InvalidIdentityToken") return answer;
+    std::this_thread::sleep_for(backoff.Next());
+  }
+}
+
+std::string_view AdviceOnRole(std::string_view code) {
+  if (code == "InvalidIdentityToken") return "check that IAM has the token's issuer as an identity provider";
+  if (code == "ExpiredTokenException") return "check that the token is renewed";
+  return "check the role's trust policy";
+}
 
 // `time`: such as 2026-01-31T12:00:00Z.
 std::chrono::seconds LifetimeUntil(const std::string& time) {
@@ -133,14 +154,21 @@ Result<AwsKeys> AwsCredentials::Borrow() {
   return borrowed_;
 }
 
+// The keys of any region's STS hold for all buckets, and a private network may reach only the STS of its own region.
+Result<Url> AwsCredentials::TokenServiceUrl() const {
+  const std::string endpoint = FirstVariable(environment_, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"});
+  if (!endpoint.empty()) return ParseUrl(endpoint);
+  std::string region = FirstVariable(environment_, {"AWS_REGION", "AWS_DEFAULT_REGION"});
+  if (region.empty()) region = region_;
+  return ParseUrl(fmt::format("https://sts.{}.{}", region, AwsDomain(region)));
+}
+
 Result<AwsCredentials::Loan> AwsCredentials::AskTokenService() const {
-  const std::string role = Variable("AWS_ROLE_ARN"),
-                    endpoint = FirstVariable(environment_, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"});
+  const std::string role = Variable("AWS_ROLE_ARN");
   if (role.empty()) return Fail(Errc::kInvalidArgument, "AWS_WEB_IDENTITY_TOKEN_FILE is set, but AWS_ROLE_ARN is not");
   const Result<std::string> token = ReadToken(Variable("AWS_WEB_IDENTITY_TOKEN_FILE"));
   if (!token) return Fail(token.error());
-  const Result<Url> url =
-      ParseUrl(endpoint.empty() ? fmt::format("https://sts.{}.{}", region_, AwsDomain(region_)) : endpoint);
+  const Result<Url> url = TokenServiceUrl();
   if (!url) return Fail(url.error());
 
   const std::string session = Variable("AWS_ROLE_SESSION_NAME");
@@ -149,9 +177,9 @@ Result<AwsCredentials::Loan> AwsCredentials::AskTokenService() const {
       "&WebIdentityToken={}",
       kRoleLifetime.count(), PercentEncode(role), PercentEncode(session.empty() ? "dynamo-backup" : session),
       PercentEncode(*token));
-  const Result<http::Answer> answer =
-      AwsClient(*url, options_)
-          .Send({"POST", url->path + "/", {{"Content-Type", "application/x-www-form-urlencoded"}}, form});
+  const http::Request request{"POST", url->path + "/", {{"Content-Type", "application/x-www-form-urlencoded"}}, form};
+  AwsClient service(*url, options_);
+  const Result<http::Answer> answer = SendToTokenService(&service, request);
   if (!answer) return Fail(answer.error());
   const XmlDocument document(answer->body);
   AwsKeys keys{document.Text("//AccessKeyId"), document.Text("//SecretAccessKey"), document.Text("//SessionToken")};
@@ -164,7 +192,7 @@ Result<AwsCredentials::Loan> AwsCredentials::AskTokenService() const {
   if (MayPass(answer->status) || code == "IDPCommunicationError" || code.starts_with("Throttling")) {
     return Fail(Errc::kUnavailable, refusal);
   }
-  return Fail(Errc::kStorage, refusal + "; check the role's trust policy");
+  return Fail(Errc::kStorage, fmt::format("{}; {}", refusal, AdviceOnRole(code)));
 }
 
 Result<AwsCredentials::Loan> AwsCredentials::AskContainer() const {

@@ -30,7 +30,7 @@ class AwsCredentials {
   // The first variable that has a value; empty: none has.
   static std::string FirstVariable(const Environment& environment, std::initializer_list<const char*> names);
 
-  // An empty `directory` is left out.
+  // An empty `directory` is left out. `region`: that of STS, unless the environment names the region of this host.
   AwsCredentials(std::string directory, std::string region, Environment environment, AwsClientOptions options = {});
 
   // kInvalidArgument: there are no credentials; the message says how to give them.
@@ -40,6 +40,9 @@ class AwsCredentials {
   Result<AwsKeys> Get();
   // The server refused these. True if there are others now.
   bool Renew(const AwsKeys& refused);
+
+  // kInvalidArgument: the environment names a malformed one.
+  Result<Url> TokenServiceUrl() const;
 
  private:
   using Time = std::chrono::steady_clock::time_point;

@@ -6,6 +6,7 @@
 #include <array>
 #include <limits>
 #include <map>
+#include <optional>
 #include <random>
 #include <thread>
 #include <utility>
@@ -22,20 +23,28 @@ namespace {
 
 constexpr uint64_t kToTheEnd = std::numeric_limits<uint64_t>::max();
 
+constexpr std::string_view kToWrite = "s3:PutObject and, if KMS encrypts the files, kms:GenerateDataKey";
+constexpr std::string_view kToRead =
+    "s3:GetObject, s3:ListBucket (without which S3 answers so for an absent file) and, if KMS encrypts the files, "
+    "kms:Decrypt";
+constexpr std::string_view kToList = "s3:ListBucket";
+constexpr std::string_view kToDelete = "s3:DeleteObject";
+
+constexpr std::string_view kSetRegion = "set backup-s3-region to the region of the bucket";
+
 struct Advice {
   std::string_view code, text;
 };
 constexpr std::array kAdvice{
     Advice{"NoSuchBucket", "create the bucket, or correct its name"},
-    Advice{"AccessDenied", "allow s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket"},
     Advice{"InvalidAccessKeyId", "check the credentials"},
     Advice{"SignatureDoesNotMatch", "check the secret access key"},
     Advice{"ExpiredToken", "renew the session token"},
     Advice{"InvalidToken", "renew the session token"},
     Advice{"RequestTimeTooSkewed", "correct the clock of this node"},
-    Advice{"AuthorizationHeaderMalformed", "set backup-s3-region to the region of the bucket"},
-    Advice{"PermanentRedirect", "set backup-s3-region to the region of the bucket"},
-    Advice{"IllegalLocationConstraintException", "set backup-s3-region to the region of the bucket"},
+    Advice{"AuthorizationHeaderMalformed", kSetRegion},
+    Advice{"PermanentRedirect", kSetRegion},
+    Advice{"IllegalLocationConstraintException", kSetRegion},
 };
 
 // Empty for a success, whose body may be any file.
@@ -88,40 +97,54 @@ std::map<std::string, std::string> EncryptionHeaders(const std::string& encrypti
 
 Result<std::shared_ptr<S3Bucket>> S3Bucket::Make(std::string bucket, std::string prefix, S3Options options,
                                                  std::shared_ptr<AwsCredentials> credentials) {
-  const std::string domain = fmt::format("s3.{}.{}", options.region, AwsDomain(options.region));
-  // A certificate for *.s3.REGION.amazonaws.com is not one for names with more dots.
-  const bool in_host = options.endpoint.empty() && bucket.find('.') == std::string::npos;
-  const std::string own = in_host ? fmt::format("https://{}.{}", bucket, domain) : "https://" + domain;
-  Result<Url> server = ParseUrl(options.endpoint.empty() ? own : options.endpoint);
-  if (!server) return Fail(Errc::kInvalidArgument, "the endpoint of S3: " + server.error().message);
-  std::string path = server->path + (in_host ? "/" : "/" + bucket + "/");
-  return std::shared_ptr<S3Bucket>(new S3Bucket(std::move(bucket), std::move(prefix), std::move(options),
-                                                std::move(credentials), std::move(*server), std::move(path)));
+  Result<S3Route> route = S3Route::First(std::move(bucket), options.endpoint, options.region);
+  if (!route) return Fail(std::move(route.error()));
+  return std::shared_ptr<S3Bucket>(
+      new S3Bucket(*std::move(route), std::move(prefix), std::move(options), std::move(credentials)));
 }
 
-S3Bucket::S3Bucket(std::string bucket, std::string prefix, S3Options options,
-                   std::shared_ptr<AwsCredentials> credentials, Url server, std::string path)
-    : bucket_(std::move(bucket)),
+S3Bucket::S3Bucket(S3Route route, std::string prefix, S3Options options, std::shared_ptr<AwsCredentials> credentials)
+    : bucket_(route.bucket),
       prefix_(std::move(prefix)),
       options_(std::move(options)),
       credentials_(std::move(credentials)),
-      path_(std::move(path)),
-      client_(std::move(server), options_.client) {}
+      link_(std::make_shared<Link>(std::move(route), options_.client)) {}
+
+std::shared_ptr<S3Bucket::Link> S3Bucket::link() const {
+  const std::lock_guard lock(mutex_);
+  return link_;
+}
 
 std::string S3Bucket::address() const {
-  const Url& server = client_.server();
-  return server.text() + path_.substr(server.path.size());
+  const S3Route route = link()->route;
+  const Url server = route.Server();
+  return server.text() + route.Path().substr(server.path.size());
 }
 
 std::string S3Bucket::where() const { return fmt::format("s3://{}/{}", bucket_, prefix_); }
 
 AwsRequest S3Bucket::RequestFor(const char* method, const std::string& name) const {
-  return {method, path_ + prefix_ + name, {}, {{"host", client_.server().authority()}}, {}};
+  return {method, prefix_ + name, {}, {}, {}};
+}
+
+Result<http::Answer> S3Bucket::SendOver(Link* link, AwsRequest request, const AwsKeys& keys) {
+  request.path.insert(0, link->route.Path());
+  request.headers["host"] = link->client.server().authority();
+  return link->client.Send(SignForAws("s3", keys, link->route.region, std::time(nullptr), std::move(request)));
 }
 
 Result<http::Answer> S3Bucket::SendOnce(const AwsRequest& request, const Result<AwsKeys>& keys) {
   if (!keys) return Fail(keys.error());
-  return client_.Send(SignForAws("s3", *keys, options_.region, std::time(nullptr), request));
+  constexpr int kCorrectionsMax = 2;  // The style and the region.
+  for (int corrections = 0;; ++corrections) {
+    const std::shared_ptr<Link> used = link();
+    Result<http::Answer> answer = SendOver(used.get(), request, *keys);
+    if (!answer || corrections == kCorrectionsMax) return answer;
+    std::optional<S3Route> corrected = used->route.CorrectedBy(*answer);
+    if (!corrected) return answer;
+    const std::lock_guard lock(mutex_);
+    if (link_ == used) link_ = std::make_shared<Link>(*std::move(corrected), options_.client);
+  }
 }
 
 Result<http::Answer> S3Bucket::Send(const std::string& tried, const AwsRequest& request) {
@@ -147,26 +170,29 @@ Result<http::Answer> S3Bucket::Send(const std::string& tried, const AwsRequest& 
 }
 
 std::string S3Bucket::AdviceFor(const std::string& code) const {
-  if (options_.endpoint.empty()) return "";
+  const S3Route route = link()->route;
+  if (!route.endpoint) return "";
   if (code == "AccessDenied" || code == "SignatureDoesNotMatch") {
-    return fmt::format("; some storage answers so if backup-s3-region, {}, is not its region", options_.region);
+    return fmt::format("; some storage answers so if backup-s3-region, {}, is not its region", route.region);
   }
-  const Url& server = client_.server();
+  if (code == "PermanentRedirect") return "; backup-s3-endpoint must serve that region";
+  const Url& server = *route.endpoint;
   const bool has_bucket = server.host.starts_with(bucket_ + ".") || server.path.ends_with("/" + bucket_);
   return has_bucket && code.starts_with("NoSuch") ? "; backup-s3-endpoint must not name the bucket" : "";
 }
 
-tl::unexpected<Error> S3Bucket::Refused(const std::string& tried, const http::Answer& answer) const {
-  const XmlDocument refusal(answer.body);
+tl::unexpected<Error> S3Bucket::Refused(const std::string& tried, std::string_view permissions,
+                                        const http::Answer& answer) const {
   const std::string code = CodeOf(answer);
-  const std::string message = refusal.Text("//Message");
-  const std::string region = refusal.Text("//Region");
-  std::string text = fmt::format("cannot {} {}: {} answers {}", tried, where(), client_.server().text(), code);
+  const std::string message = XmlDocument(answer.body).Text("//Message");
+  const std::string region = RegionNamedBy(answer);
+  std::string text = fmt::format("cannot {} {}: {} answers {}", tried, where(), link()->client.server().text(), code);
   // It may repeat credentials.
   if (!message.empty() && !IsAboutCredentials(answer)) text += ": " + message;
+  if (code == "AccessDenied") text += fmt::format("; allow {}", permissions);
   const auto advice = std::find_if(kAdvice.begin(), kAdvice.end(), [&](const Advice& of) { return of.code == code; });
   if (advice != kAdvice.end()) text += fmt::format("; {}", advice->text);
-  if (advice != kAdvice.end() && !region.empty()) text += ", " + region;
+  if (advice != kAdvice.end() && advice->text == kSetRegion && !region.empty()) text += ", " + region;
   text += AdviceFor(code);
   if (IsFull(answer)) return Fail(Errc::kReadOnly, text + "; free some space, or raise the quota");
   return Fail(MayPass(answer) ? Errc::kUnavailable : Errc::kStorage, text);
@@ -181,7 +207,7 @@ Status S3Bucket::Put(const std::string& name, const Bytes& content) {
   request.body = content;
   const Result<http::Answer> answer = Send(tried, request);
   if (!answer) return Fail(answer.error());
-  if (!answer->ok()) return Refused(tried, *answer);
+  if (!answer->ok()) return Refused(tried, kToWrite, *answer);
   return {};
 }
 
@@ -196,7 +222,7 @@ Result<Bytes> S3Bucket::Get(const std::string& name, uint64_t offset, uint64_t b
     return Fail(Errc::kNotFound, fmt::format("there is no {} in {}", name, where()));
   }
   if (answer->status == 416) return Bytes();  // The file ends before the range.
-  if (!answer->ok()) return Refused(tried, *answer);
+  if (!answer->ok()) return Refused(tried, kToRead, *answer);
   // A server may ignore the range.
   if (answer->status == 200 && offset > 0) answer->body.erase(0, std::min<uint64_t>(offset, answer->body.size()));
   if (answer->body.size() > bytes) answer->body.resize(bytes);
@@ -208,13 +234,12 @@ Result<std::vector<std::string>> S3Bucket::List(const std::string& folder) {
   std::vector<std::string> names;
   std::string next;
   do {
-    AwsRequest request = RequestFor("GET", "");
-    request.path = path_;
+    AwsRequest request{"GET", "", {}, {}, {}};
     request.query = {{"list-type", "2"}, {"prefix", prefix_ + folder + "/"}, {"encoding-type", "url"}};
     if (!next.empty()) request.query["continuation-token"] = next;
     const Result<http::Answer> answer = Send(tried, request);
     if (!answer) return Fail(answer.error());
-    if (!answer->ok()) return Refused(tried, *answer);
+    if (!answer->ok()) return Refused(tried, kToList, *answer);
     const XmlDocument page(answer->body);
     const bool encoded = page.Text("/*/EncodingType") == "url";
     for (std::string& key : page.Texts("/*/Contents/Key")) {
@@ -226,7 +251,7 @@ Result<std::vector<std::string>> S3Bucket::List(const std::string& folder) {
     next = page.Text("/*/NextContinuationToken");
     if (next.empty() && page.Text("/*/IsTruncated") != "false") {
       return Fail(Errc::kStorage, fmt::format("cannot {} {}: the answer of {} is no complete list", tried, where(),
-                                              client_.server().text()));
+                                              link()->client.server().text()));
     }
   } while (!next.empty());
   std::sort(names.begin(), names.end());
@@ -237,7 +262,7 @@ Status S3Bucket::Delete(const std::string& name) {
   const std::string tried = "delete " + name + " from";
   const Result<http::Answer> answer = Send(tried, RequestFor("DELETE", name));
   if (!answer) return Fail(answer.error());
-  if (!answer->ok() && CodeOf(*answer) != "NoSuchKey") return Refused(tried, *answer);
+  if (!answer->ok() && CodeOf(*answer) != "NoSuchKey") return Refused(tried, kToDelete, *answer);
   return {};
 }
 

@@ -4,7 +4,9 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/bytes.h"
@@ -12,12 +14,13 @@
 #include "common/base/time.h"
 #include "node/adapter/backup/aws_client.h"
 #include "node/adapter/backup/aws_credentials.h"
+#include "node/adapter/backup/s3_route.h"
 
 namespace dynamo {
 
 struct S3Options {
-  std::string endpoint;  // URL; empty: that of AWS in the region.
-  std::string region = "us-east-1";
+  std::string endpoint;              // URL; empty: that of AWS in the region.
+  std::string region = "us-east-1";  // Until S3 names another one for the bucket.
   // What S3 encrypts the files with: AES256, aws:kms, or the ARN of a key of KMS; empty: what the bucket says.
   std::string encryption;
   AwsClientOptions client;
@@ -43,14 +46,27 @@ class S3Bucket {
   Status Delete(const std::string& name);
 
  private:
-  S3Bucket(std::string bucket, std::string prefix, S3Options options, std::shared_ptr<AwsCredentials> credentials,
-           Url server, std::string path);
+  // A route with its connections.
+  struct Link {
+    Link(S3Route to, const AwsClientOptions& options) : route(std::move(to)), client(route.Server(), options) {}
 
+    const S3Route route;
+    AwsClient client;
+  };
+
+  S3Bucket(S3Route route, std::string prefix, S3Options options, std::shared_ptr<AwsCredentials> credentials);
+
+  std::shared_ptr<Link> link() const;
+  // Its path begins within the bucket, and it has no host yet.
   AwsRequest RequestFor(const char* method, const std::string& name) const;
   // Sends the request until S3 accepts or refuses it.
   Result<http::Answer> Send(const std::string& tried, const AwsRequest& request);
+  // Follows the corrections of the route, and keeps them for later requests.
   Result<http::Answer> SendOnce(const AwsRequest& request, const Result<AwsKeys>& keys);
-  tl::unexpected<Error> Refused(const std::string& tried, const http::Answer& answer) const;
+  static Result<http::Answer> SendOver(Link* link, AwsRequest request, const AwsKeys& keys);
+  // `permissions`: those that the request needs.
+  tl::unexpected<Error> Refused(const std::string& tried, std::string_view permissions,
+                                const http::Answer& answer) const;
   // What may help, beside the meaning of the code itself.
   std::string AdviceFor(const std::string& code) const;
   std::string where() const;
@@ -58,8 +74,8 @@ class S3Bucket {
   const std::string bucket_, prefix_;  // The prefix is empty or ends with a slash.
   const S3Options options_;
   const std::shared_ptr<AwsCredentials> credentials_;
-  const std::string path_;  // Of the bucket, with a slash at the end.
-  AwsClient client_;
+  mutable std::mutex mutex_;
+  std::shared_ptr<Link> link_;
 };
 
 }  // namespace dynamo

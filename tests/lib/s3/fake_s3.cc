@@ -76,6 +76,8 @@ struct FakeS3::State {
   std::map<std::string, AwsKeys> roles;
   std::string expiration;
   std::map<std::string, std::string> demanded;
+  std::string region;
+  bool refuses_path_style = false;
   std::deque<Fault> faults;
   int refusal = 0;
   std::string refusal_code, refusal_message, refusal_more;
@@ -102,8 +104,17 @@ struct FakeS3::State {
     if (in.method == "POST") return AssumeRole(in, out);
     if (in.path == "/credentials") return GiveToContainer(in, out);
     if (!IsSigned(in, accepted)) return SetXmlError(out, 403, "SignatureDoesNotMatch", "for " + accepted.secret);
-    if (!in.path.starts_with(kBucket)) return SetXmlError(out, 404, "NoSuchBucket", "There is no such bucket");
-    const std::string key = in.path.substr(kBucket.size());
+    const bool in_host = in.get_header_value("host").starts_with("backups.");
+    if (refuses_path_style && !in_host) {
+      return SetXmlError(out, 403, "SecondLevelDomainForbidden", "Please use virtual hosted style to access.");
+    }
+    if (!region.empty() && !in.get_header_value("authorization").contains("/" + region + "/s3/")) {
+      out.set_header("x-amz-bucket-region", region);
+      return SetXmlError(out, 301, "PermanentRedirect", "The bucket must be addressed using the specified endpoint.");
+    }
+    const std::string_view root = in_host ? "/" : kBucket;
+    if (!in.path.starts_with(root)) return SetXmlError(out, 404, "NoSuchBucket", "There is no such bucket");
+    const std::string key = in.path.substr(root.size());
     if (in.method == "PUT") {
       if (in.get_header_value("content-md5") != Base64Encode(Md5Of(in.body))) {
         return SetXmlError(out, 400, "InvalidRequest", "Content-MD5 is required for buckets with Object Lock");
@@ -127,6 +138,7 @@ struct FakeS3::State {
   void Fail(Fault fault, httplib::Response& out) {
     if (fault == Fault::kSlowDown) return SetXmlError(out, 503, "SlowDown", "Please reduce your request rate.");
     if (fault == Fault::kTimeout) return SetXmlError(out, 400, "RequestTimeout", "Your socket connection was idle.");
+    if (fault == Fault::kInvalidToken) return SetXmlError(out, 400, "InvalidIdentityToken", "There is no such key.");
     out.set_content_provider(1000, "application/xml", [this, fault](size_t, size_t, httplib::DataSink& to) {
       to.write("x", 1);
       std::unique_lock lock(mutex);
@@ -221,6 +233,16 @@ void FakeS3::SetExpiration(std::string time) {
 void FakeS3::Demand(std::map<std::string, std::string> headers) {
   const std::lock_guard lock(state_->mutex);
   state_->demanded = std::move(headers);
+}
+
+void FakeS3::MoveTo(std::string region) {
+  const std::lock_guard lock(state_->mutex);
+  state_->region = std::move(region);
+}
+
+void FakeS3::RefusePathStyle() {
+  const std::lock_guard lock(state_->mutex);
+  state_->refuses_path_style = true;
 }
 
 void FakeS3::FailNext(std::vector<Fault> faults) {

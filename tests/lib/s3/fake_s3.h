@@ -30,14 +30,19 @@ class FakeS3 {
   void SetExpiration(std::string time);
   // Files are taken only with these headers.
   void Demand(std::map<std::string, std::string> headers);
+  // Requests that are signed for another region are redirected; at first any region will do.
+  void MoveTo(std::string region);
+  // Requests must name the bucket in the host, such as backups.localhost.
+  void RefusePathStyle();
 
   // What happens to the next requests, in order.
   enum class Fault {
-    kSlowDown,  // 503
-    kTimeout,   // 400, as S3 answers if a request stalls.
-    kCut,       // The connection ends within the answer.
-    kSilence,   // The answer stops, until the server is destroyed.
-    kDrip,      // The answer comes byte by byte.
+    kSlowDown,      // 503
+    kTimeout,       // 400, as S3 answers if a request stalls.
+    kCut,           // The connection ends within the answer.
+    kSilence,       // The answer stops, until the server is destroyed.
+    kDrip,          // The answer comes byte by byte.
+    kInvalidToken,  // 400, as the token service answers while it lacks the keys of the token's issuer.
   };
   void FailNext(std::vector<Fault> faults);
   // Each request gets this error until `code` is empty. `more` goes into the document.

@@ -123,12 +123,26 @@ TEST_F(AwsCredentialsTest, RefusalsThatMayPassAreUnavailable) {
   EXPECT_TRUE(credentials.Get().has_value());
 }
 
+TEST_F(AwsCredentialsTest, TokenThatIsRefusedOnceIsSentAgain) {
+  UseRole();
+  server_.GiveRole("identity", {"1", "a", "t"});
+  server_.FailNext({FakeS3::Fault::kInvalidToken});
+  EXPECT_EQ(Make().Get(), (AwsKeys{"1", "a", "t"}));
+  EXPECT_EQ(server_.requests(), 2);
+}
+
+TEST_F(AwsCredentialsTest, TokenServiceIsThatOfTheHostsRegion) {
+  EXPECT_EQ(Make().TokenServiceUrl().value().text(), "https://sts.us-east-1.amazonaws.com");
+  variables_["AWS_REGION"] = "eu-west-1";
+  EXPECT_EQ(Make().TokenServiceUrl().value().text(), "https://sts.eu-west-1.amazonaws.com");
+}
+
 TEST_F(AwsCredentialsTest, RefusedRoleIsNamedWithoutTheToken) {
   UseRole();
   const Result<AwsKeys> keys = Make().Get();
   EXPECT_EQ(keys.error().code, Errc::kStorage);
   EXPECT_THAT(keys.error().message, AllOf(HasSubstr("arn:aws:iam::1:role/backup"), HasSubstr("InvalidIdentityToken"),
-                                          Not(HasSubstr("The token"))));
+                                          HasSubstr("identity provider"), Not(HasSubstr("The token"))));
 }
 
 }  // namespace

@@ -25,6 +25,7 @@ S3Options QuickOptions(const std::string& endpoint, http::Timeouts timeouts = {}
   S3Options options;
   options.endpoint = endpoint;
   options.client.timeouts = timeouts;
+  options.client.proxy = false;
   options.tries = 4;
   options.wait_min = std::chrono::milliseconds(1);
   options.wait_max = std::chrono::milliseconds(2);
@@ -35,7 +36,7 @@ class S3BucketTest : public ::testing::Test {
  protected:
   std::shared_ptr<S3Bucket> Open(const std::string& bucket = "backups", http::Timeouts timeouts = {}) {
     return S3Bucket::Make(
-               bucket, "nightly/", QuickOptions(server_.url(), timeouts),
+               bucket, "nightly/", QuickOptions(endpoint_, timeouts),
                std::make_shared<AwsCredentials>("", "us-east-1",
                                                 [this](const std::string& name) -> std::optional<std::string> {
                                                   if (name == "AWS_ACCESS_KEY_ID") return "id";
@@ -46,6 +47,7 @@ class S3BucketTest : public ::testing::Test {
   }
 
   FakeS3 server_;
+  std::string endpoint_ = server_.url();
   std::atomic<const char*> secret_ = "secret";  // Also changed by the server's thread.
   std::shared_ptr<S3Bucket> bucket_ = Open();
 };
@@ -119,6 +121,42 @@ TEST_F(S3BucketTest, RefusalsSayWhatToDo) {
   EXPECT_EQ(refusal(400, "XMinioAdminBucketQuotaExceeded", "Bucket quota exceeded", "").code, Errc::kReadOnly);
   EXPECT_THAT(Open("other")->Put("a", "").error().message, HasSubstr("create the bucket"));
   EXPECT_EQ(Open("other")->Get("a", 0, kWholeObject).error().code, Errc::kStorage);
+}
+
+TEST_F(S3BucketTest, DenialNamesThePermissionsOfTheRequest) {
+  server_.Refuse(403, "AccessDenied", "Access Denied");
+  EXPECT_THAT(bucket_->Put("a", "").error().message,
+              AllOf(HasSubstr("s3:PutObject"), HasSubstr("kms:GenerateDataKey")));
+  EXPECT_THAT(bucket_->Get("a", 0, kWholeObject).error().message,
+              AllOf(HasSubstr("s3:GetObject"), HasSubstr("s3:ListBucket"), HasSubstr("kms:Decrypt"),
+                    Not(HasSubstr("s3:PutObject"))));
+  EXPECT_THAT(bucket_->Delete("a").error().message, HasSubstr("s3:DeleteObject"));
+}
+
+TEST_F(S3BucketTest, KeepsTheRegionThatS3Names) {
+  server_.MoveTo("eu-west-1");
+  EXPECT_TRUE(bucket_->Put("a", "content").has_value());
+  EXPECT_EQ(server_.requests(), 2);
+  EXPECT_EQ(bucket_->Get("a", 0, kWholeObject), "content");
+  EXPECT_EQ(server_.requests(), 3);
+}
+
+TEST_F(S3BucketTest, EndpointOfAnotherRegionIsNamed) {
+  server_.Refuse(301, "PermanentRedirect", "", "<Region>eu-west-1</Region>");
+  EXPECT_THAT(bucket_->Put("a", "").error().message, AllOf(HasSubstr("eu-west-1"), HasSubstr("backup-s3-endpoint")));
+  EXPECT_EQ(server_.requests(), 2);
+}
+
+TEST_F(S3BucketTest, NamesTheBucketInTheHostIfTheStorageDemandsIt) {
+  server_.RefusePathStyle();
+  server_.MoveTo("cn-hangzhou");
+  // libcurl takes all names below localhost for the loopback interface.
+  endpoint_ = "http://localhost" + endpoint_.substr(endpoint_.rfind(':'));
+  const auto bucket = Open();
+  EXPECT_TRUE(bucket->Put("packs/a/1", "content").has_value());
+  EXPECT_THAT(server_.keys(), ElementsAre("nightly/packs/a/1"));
+  EXPECT_EQ(bucket->List("packs"), std::vector<std::string>{"packs/a/1"});
+  EXPECT_EQ(server_.requests(), 4);
 }
 
 TEST_F(S3BucketTest, OnlyS3ItselfSaysThatAFileIsAbsent) {
