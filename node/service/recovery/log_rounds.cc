@@ -121,6 +121,7 @@ Async<Result<bool>> LogRounds::BeginHole(std::string cause, std::function<bool(c
 
 // After all volumes went back to snapshots, the partitions give out versions that the folder has with other changes.
 // One round that the catalog lacks may as well be that of a former leader. No cursor has passed it, so it is deleted.
+// If the storage forbids that, the round stays the last one of its reader.
 Async<Result<bool>> LogRounds::ContinuesFolder(BackupStoragePtr storage, uint64_t next_round) {
   if (compared_reader_ == reader_->id()) co_return true;
   const auto later = co_await ListRoundsFrom(storage, next_round);
@@ -140,7 +141,11 @@ Async<Result<bool>> LogRounds::ContinuesFolder(BackupStoragePtr storage, uint64_
   });
   if (!fenced) co_return Fail(fenced.error());
   for (size_t i = 0; is_unchanged(*fenced) && i < later->size(); ++i) {
-    if (Status deleted = co_await storage->Delete((*later)[i]); !deleted) co_return Fail(std::move(deleted.error()));
+    const Status deleted = co_await storage->Delete((*later)[i]);
+    if (deleted) continue;
+    if (deleted.error().code != Errc::kStorage) co_return Fail(deleted.error());
+    std::string cause = "an interrupted round cannot be deleted: " + deleted.error().message;
+    co_return (co_await BeginHole(std::move(cause), is_unchanged)).map([](bool) { return false; });
   }
   co_return false;
 }
