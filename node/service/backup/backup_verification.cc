@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <map>
+#include <utility>
+
 #include "node/core/values/encoded_value.h"
 
 namespace dynamo {
@@ -24,14 +28,55 @@ Async<Status> BackupVerification::Run() {
 }
 
 Async<Status> BackupVerification::RunOnLog(PlaceInLog place) {
+  progress_->cut_us = place.time_us;
+  Result<std::vector<PlaceInLog>> places = co_await FindPinnedPlaces();
+  if (!places) co_return Fail(std::move(places.error()));
+  std::erase_if(*places, [&place](const PlaceInLog& pinned) {
+    return pinned.base.id() == place.base.id() && pinned.stamp <= place.stamp;
+  });
+  places->push_back(std::move(place));
+  for (PlaceInLog& each : *places) {
+    if (Status checked = co_await CheckPlace(std::move(each)); !checked) co_return checked;
+  }
+  co_return Status{};
+}
+
+Async<Result<std::vector<PlaceInLog>>> BackupVerification::FindPinnedPlaces() {
+  PinSummaries pins;
+  if (Status read = co_await ReadPins(shard_, storage_, &pins); !read) co_return Fail(std::move(read.error()));
+  const Result<peer::LogState> state = co_await ReadLastState(storage_);
+  if (!state) co_return Fail(state.error());
+  std::map<std::string, PlaceInLog> of_bases;
+  for (const auto& [id, pin] : pins) {
+    if (!pin) {
+      AddGap(progress_.get(),
+             fmt::format("pin {} cannot be restored, and DeleteBackup removes it: {}", id, pin.error().message));
+      continue;
+    }
+    // The log has not reached the pin yet, or a hole came first.
+    const peer::LogBase* const base = BaseFor(*state, *pin);
+    if (base == nullptr) continue;
+    PlaceInLog& latest = of_bases[base->id()];
+    if (pin->cut() >= latest.stamp) latest = {storage_, *base, pin->time_us(), pin->cut()};
+  }
+  std::vector<PlaceInLog> places;
+  places.reserve(of_bases.size());
+  for (auto& [id, place] : of_bases) places.push_back(std::move(place));
+  co_return places;
+}
+
+Async<Status> BackupVerification::CheckPlace(PlaceInLog place) {
   const std::string name = ManifestOf(place.base.id());
   auto manifest = co_await ReadBackupFile<peer::BackupManifest>(storage_, name);
   if (!manifest) co_return Report(name, manifest.error());
   manifest_ = std::move(*manifest);
   if (Status whole = co_await ExtendCut(shard_, std::move(place), &manifest_); !whole)
     co_return Report("rounds", whole.error());
-  progress_->cut_us = manifest_.cut().time_us();
-  co_return co_await CheckAll();
+  const Status checked = co_await CheckAll();
+  for (const peer::BackedUpTree& tree : manifest_.trees()) {
+    for (const peer::BackupPack& pack : tree.packs()) checked_packs_.insert(pack.name());
+  }
+  co_return checked;
 }
 
 Async<Status> BackupVerification::CheckAll() {
@@ -99,6 +144,7 @@ Async<Status> BackupVerification::CheckTree(peer::BackedUpTree tree) {
 }
 
 Async<Status> BackupVerification::CheckPack(Pack pack) {
+  if (checked_packs_.contains(pack.name)) co_return Status{};
   const Result<Bytes> content = co_await storage_->Get(pack.name);
   if (!content) co_return Report(pack.name, content.error());
   for (const int block : pack.blocks) {

@@ -1,6 +1,7 @@
 // Reads all files of a backup back, and compares them with the manifest and with each other.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,7 +19,8 @@ class BackupVerification {
   // The progress names what is missing or damaged, and what the backup lacked from the beginning. Errors: the manifest
   // cannot be read, or the storage fails.
   Async<Status> Run();
-  // The same for the base and the changes that a restore of the place reads. The storage is the log's.
+  // The same for the base and the changes that a restore of the place reads, and for each pin with all that it needs.
+  // The storage is the log's.
   Async<Status> RunOnLog(PlaceInLog place);
 
  private:
@@ -27,6 +29,9 @@ class BackupVerification {
     std::string name;
     std::vector<int> blocks;  // Of the index.
   };
+  // Checks the pins' own files, and returns the latest pin of each base, the oldest base first.
+  Async<Result<std::vector<PlaceInLog>>> FindPinnedPlaces();
+  Async<Status> CheckPlace(PlaceInLog place);
   Async<Status> CheckAll();
   Async<Status> CheckChanges(peer::ChangesFile file);
   Async<Status> CheckTree(peer::BackedUpTree tree);
@@ -40,6 +45,8 @@ class BackupVerification {
   BackupStoragePtr storage_;
   BackupProgressPtr progress_;
   Throttle throttle_;
+  // The packs of a log's earlier bases. Bases share packs, and none uses more of a pack than an earlier one.
+  std::set<std::string> checked_packs_;
   peer::BackupManifest manifest_;
   peer::BackupIndex index_;                     // Of the tree that is being checked.
   std::vector<std::vector<uint32_t>> entries_;  // Of its blocks.
