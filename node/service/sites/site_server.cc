@@ -6,6 +6,7 @@
 #include "node/protocol/frame.h"
 #include "node/protocol/messages.h"
 #include "node/protocol/parsing_cost.h"
+#include "node/service/records/key_properties.h"
 
 namespace dynamo {
 namespace {
@@ -25,6 +26,35 @@ Async<Result<peer::Response>> AsResponse(Async<Result<Message>> work) {
 
 Async<Result<peer::Response>> RefuseWith(Error why) { co_return Fail(std::move(why)); }
 
+// Only values that merge by content need them, to tell later changes from those that the restore takes back.
+bool RestoreNeedsNewActors(const LocalShard& shard, const std::string& site) {
+  return std::ranges::any_of(shard.sites().TypesWith(site), [&shard](const std::string& type) {
+    return MergesByContent(shard, ObjectKey{type, "", ""});
+  });
+}
+
+Async<std::vector<Result<peer::Response>>> PassHoldOn(LocalShard* shard, peer::RestoreHold hold) {
+  return AskMembers(shard, shard->topology().MemberIds(), AsRequest(std::move(hold)),
+                    shard->Now() + shard->config->site_timeout / 2);
+}
+
+// A member begins a restore when it is held with a stamp. It then takes new actors for all bucket types, and each of
+// these stays in the counters and sets that it changes. So the stamp and the hold go in separate messages.
+Async<std::vector<Result<peer::Response>>> HoldWithSameActors(LocalShard* shard, peer::RestoreHold hold) {
+  const std::vector<NodeId> members = shard->topology().MemberIds();
+  const Duration timeout = shard->config->site_timeout / 4;
+  peer::RestoreHold only_stamp;  // The end of no run.
+  only_stamp.set_stamp(hold.stamp());
+  only_stamp.set_end(true);
+  const auto stamped = co_await AskMembers(shard, members, AsRequest(std::move(only_stamp)), shard->Now() + timeout);
+  hold.clear_stamp();
+  auto held = co_await AskMembers(shard, members, AsRequest(std::move(hold)), shard->Now() + timeout);
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (!stamped[i]) held[i] = Fail(stamped[i].error());
+  }
+  co_return held;
+}
+
 // On shard 0. The results of this site's own restores are not the other site's business.
 Async<Result<peer::SiteHeld>> HoldMembers(LocalShard* shard, std::string site, peer::RestoreHold hold) {
   if (shard->sites().TypesWith(site).empty())
@@ -32,8 +62,9 @@ Async<Result<peer::SiteHeld>> HoldMembers(LocalShard* shard, std::string site, p
   hold.clear_result();
   hold.clear_cancelled();
   hold.set_run(HashOf(site, hold.run()).low);
-  const auto answers = co_await AskMembers(shard, shard->topology().MemberIds(), AsRequest(hold),
-                                           shard->Now() + shard->config->site_timeout / 2);
+  const bool keeps_actors = hold.stamp() != 0 && !hold.end() && !RestoreNeedsNewActors(*shard, site);
+  const auto ask_members = keeps_actors ? HoldWithSameActors : PassHoldOn;
+  const auto answers = co_await ask_members(shard, std::move(hold));
   peer::SiteHeld held;
   for (const Result<peer::Response>& answer : answers) {
     if (answer) *held.add_members() = answer->restore_held();
@@ -126,13 +157,22 @@ SiteServer::Answer SiteServer::InRange(std::string site, Message message, Work w
   co_return co_await sites_->On<peer::Response>(shard_->ShardOf(partition), std::move(run));
 }
 
-// Each restore takes memory at all members for an hour, and makes them draw new actors for all bucket types.
-bool SiteServer::AdmitRestore(const std::string& site, uint64_t run) {
+// Each restore takes memory at all members for an hour, and may make them draw new actors. A run can begin again after
+// its end, so each end counts.
+bool SiteServer::AdmitRestore(const std::string& site, const peer::RestoreHold& hold) {
   constexpr size_t kRunsMax = 256;
-  std::map<uint64_t, TimePoint>& runs = restores_[site];
-  std::erase_if(runs, [this](const auto& seen) { return seen.second + std::chrono::hours(1) < shard_->Now(); });
-  if (runs.size() >= kRunsMax && !runs.contains(run)) return false;
-  runs[run] = shard_->Now();
+  auto& [running, ended] = restores_[site];
+  const TimePoint now = shard_->Now();
+  const auto is_old = [now](TimePoint heard) { return heard + std::chrono::hours(1) < now; };
+  std::erase_if(running, [&is_old](const auto& run) { return is_old(run.second); });
+  std::erase_if(ended, is_old);
+  if (running.size() + ended.size() >= kRunsMax && !running.contains(hold.run())) return false;
+  if (hold.end()) {
+    running.erase(hold.run());
+    ended.push_back(now);
+  } else {
+    running[hold.run()] = now;
+  }
   return true;
 }
 
@@ -156,7 +196,7 @@ SiteServer::Answer SiteServer::Serve(std::string site, peer::Request request) {
       return sites_->On<peer::Response>(
           0, [contacts = contacts_, site](ShardSites*) { return AsResponse(contacts->StateFor(site)); });
     case peer::Request::kRestoreHold:
-      if (!AdmitRestore(site, request.restore_hold().run()))
+      if (!AdmitRestore(site, request.restore_hold()))
         return RefuseWith({Errc::kOverloaded, "overload: too many restores within an hour"});
       return sites_->On<peer::Response>(0, [site, hold = request.restore_hold()](ShardSites* first) {
         return AsResponse(HoldMembers(first->shard, site, hold));

@@ -3,6 +3,8 @@
 // site.
 #pragma once
 
+#include <vector>
+
 #include "node/service/sites/contacts.h"
 
 namespace dynamo {
@@ -18,12 +20,17 @@ class SiteServer : public PeerHandler {
 
  private:
   using Answer = Async<Result<peer::Response>>;
+  // Those of one site within the last hour.
+  struct Restores {
+    std::map<uint64_t, TimePoint> running;  // By run: when it was last heard of.
+    std::vector<TimePoint> ended;
+  };
 
   Result<std::string> SiteOf(NodeId from) const;
   Status CheckClusters(const std::string& site, const peer::Request& request) const;
   Async<> Respond(std::string site, peer::Request request, size_t bytes, Headroom::Promise copies, Responder respond);
   Answer Serve(std::string site, peer::Request request);
-  bool AdmitRestore(const std::string& site, uint64_t run);
+  bool AdmitRestore(const std::string& site, const peer::RestoreHold& hold);
   Async<Result<peer::SiteLacks>> Store(std::string site, peer::SitePut put);
   template <class Message, class Work>
   Answer InRange(std::string site, Message message, Work work);
@@ -31,8 +38,8 @@ class SiteServer : public PeerHandler {
   ShardSites* sites_;
   LocalShard* shard_;
   SiteContacts* contacts_;
-  size_t bytes_ = 0;                                               // Of the requests that run.
-  std::map<std::string, std::map<uint64_t, TimePoint>> restores_;  // By site and run: when it was last heard of.
+  size_t bytes_ = 0;                          // Of the requests that run.
+  std::map<std::string, Restores> restores_;  // By site.
 };
 
 }  // namespace dynamo
