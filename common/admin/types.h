@@ -545,10 +545,13 @@ struct Backups {
   std::vector<LogInterval> log = {};  // The window of the log in the folder. Empty: none, or it has no base yet.
   std::vector<Pin> pins = {};
   std::string log_error = {};  // Why the log or its pins cannot be read.
+  // Of the cluster that may write the log. Empty: there is no log, or the node has release 0.3.0.
+  std::string log_cluster_id = {};
+  uint64_t log_rounds = 0;  // Rises while that cluster runs, also in a hole.
 
   void Visit(auto& v) {
     v("backups", backups), v("ofOtherCluster", of_other_cluster), v("log", log), v("pins", pins);
-    v("logError", log_error);
+    v("logError", log_error), v("logClusterID", log_cluster_id), v("logRounds", log_rounds);
   }
 };
 

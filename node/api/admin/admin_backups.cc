@@ -148,6 +148,8 @@ admin::Backups ToAdmin(const BackupListing& listing) {
   for (const PinSummary& pin : listing.pins)
     out.pins.push_back({pin.id, pin.name, pin.table, pin.created_us / kMicrosPerMilli});
   out.log_error = listing.log_error;
+  out.log_cluster_id = listing.log_cluster;
+  out.log_rounds = listing.log_rounds;
   return out;
 }
 

@@ -102,7 +102,9 @@ struct BackupListing {
   bool of_other_cluster = false;  // The folder is known to belong to another cluster.
   LogWindow log = {};             // Of the log in the folder. Empty: there is none, or it has no base yet.
   std::vector<PinSummary> pins = {};
-  std::string log_error = {};  // Why the log or its pins cannot be read.
+  std::string log_error = {};    // Why the log or its pins cannot be read.
+  std::string log_cluster = {};  // The id of the cluster that may write the log. Empty: there is no log.
+  uint64_t log_rounds = 0;       // Rises while that cluster runs, also in a hole.
 };
 
 class BackupHandler {

@@ -207,6 +207,13 @@ table::Definition AsEmptyTable(table::Definition definition) {
   return definition;
 }
 
+Async<Result<std::vector<table::Definition>>> ReadWholeTables(LocalShard* shard, const peer::BackupManifest* manifest,
+                                                              std::string url) {
+  auto tables = co_await ReadDefinitions(shard, manifest, std::move(url));
+  if (tables) std::erase_if(*tables, [manifest](const table::Definition& table) { return !IsWhole(*manifest, table); });
+  co_return tables;
+}
+
 Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* tables, const peer::BackupManifest* manifest,
                                    BackupProgressPtr progress, peer::RestoreRun* run, StreamsToRenew* streams) {
   const BackupJob& job = progress->job;

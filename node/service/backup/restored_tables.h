@@ -15,6 +15,10 @@ namespace dynamo {
 // What a restore creates for a table with this definition.
 table::Definition AsEmptyTable(table::Definition definition);
 
+// The tables that a restore of all of the manifest creates. `url`: as FolderUrlOf. Both pointers outlive the call.
+Async<Result<std::vector<table::Definition>>> ReadWholeTables(LocalShard* shard, const peer::BackupManifest* manifest,
+                                                              std::string url);
+
 // The streams that replacements get once their items are written, by the id of the new table.
 using StreamsToRenew = std::map<uint64_t, table::Stream>;
 

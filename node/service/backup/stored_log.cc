@@ -75,7 +75,8 @@ Async<Result<StoredLog>> OpenLog(const ShardContext* shard, std::string url) {
   if (!folder) co_return Fail(folder.error());
   const Result<BackupStoragePtr> storage = shard->env.backups->Open(LogUrlOf(url));
   if (!storage) co_return Fail(storage.error());
-  co_return StoredLog{*storage, shard->has_topology() && folder->cluster() == ToBytes(shard->topology().cluster.value)};
+  const bool is_own = shard->has_topology() && folder->cluster() == ToBytes(shard->topology().cluster.value);
+  co_return StoredLog{*storage, is_own, folder->cluster()};
 }
 
 Async<Result<std::vector<std::string>>> ListRoundsFrom(BackupStoragePtr storage, uint64_t first) {
@@ -143,7 +144,11 @@ Async<> ListLog(const ShardContext* shard, std::string url, BackupListing* listi
   PinSummaries pins;
   const Status read = co_await ReadPins(shard, log->storage, &pins);
   if (!state || !read) listing->log_error = (state ? read.error() : state.error()).message;
-  if (state) listing->log = IntervalsOf(*state);
+  listing->log_cluster = ToString(ClusterId{ByteReader(log->owner).Hash()});
+  if (state) {
+    listing->log = IntervalsOf(*state);
+    listing->log_rounds = state->next_round();
+  }
   for (const auto& [id, pin] : pins) {
     const auto table = table::Decode<table::Definition>(pin ? pin->definition() : "");
     listing->pins.push_back(table ? PinSummary{id, pin->name(), table->name, pin->time_us()}

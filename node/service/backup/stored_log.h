@@ -21,6 +21,7 @@ inline std::string FolderUrlOf(const BackupJob& job) { return job.reads_log() ? 
 struct StoredLog {
   BackupStoragePtr storage;  // Of LogUrlOf.
   bool is_own = false;       // The folder belongs to this cluster.
+  Bytes owner = {};          // As in BackupFolder.
 };
 // `url`: as users give it. kNotFound: there is no log. `shard` outlives all these calls.
 Async<Result<StoredLog>> OpenLog(const ShardContext* shard, std::string url);

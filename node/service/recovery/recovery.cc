@@ -11,6 +11,7 @@ namespace dynamo {
 namespace {
 
 constexpr Duration kPinRequestMax = std::chrono::seconds(15);
+constexpr char kBackupsFolderFile[] = "folder";
 
 Error DestinationIsLate() { return {Errc::kTimeout, "the destination of the log of tables does not answer"}; }
 
@@ -40,6 +41,26 @@ void ApplySettings(const LogSettings& settings, WallMicros now, peer::LogState* 
   state->set_days(settings.days);
 }
 
+// Whether `own` has the history of `logged`, which has the same name in the log of another cluster. A table that an
+// application has created anew does not. Which time was restored is the administrator's choice.
+bool Continues(const table::Definition& own, const table::Definition& logged) {
+  if (own.state != table::State::kActive) return false;
+  const bool is_restored = own.restored_from != 0;
+  const bool is_seeded = own.replication && logged.replication;
+  // The cluster takes its log back from a copy.
+  const bool is_original = logged.restored_from != 0 && own.created_us < logged.created_us;
+  return is_restored || is_seeded || is_original;
+}
+
+Error NotRestored(const std::vector<std::string>& names) {
+  const std::string others = names.size() == 1 ? "" : " and " + CountText(names.size() - 1, "other table");
+  return {Errc::kConflict,
+          fmt::format("the log has the table {}{}, which this cluster has not restored. Restore all tables of the log "
+                      "before you take it over, and first delete those that were created anew under their names; or "
+                      "use another folder",
+                      names.front(), others)};
+}
+
 }  // namespace
 
 // ---- The log
@@ -54,18 +75,49 @@ Async<Result<LogStatus>> Recovery::ReadLog() {
   });
 }
 
-// Otherwise the latest time of the log would be that of an empty cluster.
-Async<Status> Recovery::CheckHasTablesOf(BackupStoragePtr storage) {
-  const auto own = co_await tables_->List("", /*limit=*/1, table::kNoDeadline);
-  if (!own || !own->empty()) co_return own.map([](const auto&) {});
+Async<Result<std::vector<table::Definition>>> Recovery::LastTablesOf(std::string url, BackupStoragePtr storage) {
   const Result<peer::LogState> state = co_await ReadLastState(storage);
-  if (!state || state->bases().empty()) co_return state.map([](const auto&) {});
-  const auto base = co_await ReadBackupFile<peer::BackupManifest>(storage, ManifestOf(state->bases().rbegin()->id()));
+  if (!state) co_return Fail(state.error());
+  const std::vector<ServedTimes> served = ServedTimesOf(*state);
+  if (served.empty()) co_return std::vector<table::Definition>();
+  const ServedTimes& last = served.back();
+  auto base = co_await ReadBackupFile<peer::BackupManifest>(storage, ManifestOf(last.base->id()));
   if (!base) co_return Fail(base.error());
-  if (base->whole_tables().ids().empty() && state->bytes_since_base() == 0) co_return Status{};
-  co_return Fail(Errc::kConflict,
-                 "the log has tables, and this cluster has none: restore the tables before you take the log over, or "
-                 "use another folder");
+  const PlaceInLog end{storage, *last.base, last.latest_us, last.StampAt(last.latest_us)};
+  if (Status extended = co_await ExtendCut(shard_, end, &*base); !extended) co_return Fail(extended.error());
+  co_return co_await ReadWholeTables(shard_, &*base, LogUrlOf(url));
+}
+
+// Otherwise the latest time of the log would lack the data of these tables.
+Async<Status> Recovery::CheckHasTablesOf(std::string url, BackupStoragePtr storage) {
+  const auto logged = co_await LastTablesOf(std::move(url), std::move(storage));
+  if (!logged) co_return Fail(logged.error());
+  std::vector<std::string> lacking;
+  for (const table::Definition& table : *logged) {
+    const Result<table::TablePtr> own = co_await tables_->Load(table.name, tables_->NewDeadline());
+    if (!own && own.error().code != Errc::kNotFound) co_return Fail(own.error());
+    if (!own || !Continues((*own)->definition, table)) lacking.push_back(table.name);
+  }
+  if (lacking.empty()) co_return Status{};
+  co_return Fail(NotRestored(lacking));
+}
+
+Async<Status> Recovery::PutOwner(BackupStoragePtr folder, std::string file) {
+  peer::BackupFolder owner;
+  owner.set_cluster(ToBytes(shard_->topology().cluster.value));
+  co_return co_await folder->Put(file, EncodeBackupBlock(owner));
+}
+
+Async<Status> Recovery::InheritBackups(BackupStoragePtr folder, Bytes predecessor) {
+  const auto owner = co_await ReadBackupFile<peer::BackupFolder>(folder, kBackupsFolderFile);
+  if (!owner) {
+    // The next backup writes a file that is missing, and reports one that is damaged.
+    const Errc code = owner.error().code;
+    if (code == Errc::kNotFound || code == Errc::kCorrupt) co_return Status{};
+    co_return Fail(owner.error());
+  }
+  if (owner->cluster() != predecessor) co_return Status{};
+  co_return co_await PutOwner(folder, kBackupsFolderFile);
 }
 
 Async<Status> Recovery::ClaimFolder(LogSettings settings) {
@@ -78,7 +130,9 @@ Async<Status> Recovery::ClaimFolder(LogSettings settings) {
                        "cluster is gone, restore its tables and then take its log over (--take-over)");
   }
   if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
-  if (Status restored = there ? co_await CheckHasTablesOf(there->storage) : Status{}; !restored) co_return restored;
+  if (there) {
+    if (Status restored = co_await CheckHasTablesOf(settings.url, there->storage); !restored) co_return restored;
+  }
   // What this cluster has logged there is gone, or another cluster has gone on from it.
   const Result<peer::LogState> stopped = co_await record_.Update([&settings](peer::LogState* state) {
     if (state->url().empty() || LogUrlOf(state->url()) != LogUrlOf(settings.url)) return false;
@@ -88,9 +142,11 @@ Async<Status> Recovery::ClaimFolder(LogSettings settings) {
   if (!stopped) co_return Fail(stopped.error());
   const Result<BackupStoragePtr> storage = shard_->env.backups->Open(settings.url);
   if (!storage) co_return Fail(storage.error());
-  peer::BackupFolder folder;
-  folder.set_cluster(ToBytes(shard_->topology().cluster.value));
-  co_return co_await (*storage)->Put(kLogFolderFile, EncodeBackupBlock(folder));
+  // First, since a repeated request does nothing once the log is this cluster's.
+  if (there) {
+    if (Status inherited = co_await InheritBackups(*storage, there->owner); !inherited) co_return inherited;
+  }
+  co_return co_await PutOwner(*storage, kLogFolderFile);
 }
 
 Async<Result<uint32_t>> Recovery::LongestDays(std::string url) {

@@ -45,8 +45,13 @@ class Recovery final : public RecoveryHandler {
   Async<Status> RemovePin(std::string id);
   // For a log that names no days, so that it shortens no window.
   Async<Result<uint32_t>> LongestDays(std::string url);
-  // kConflict: the log has tables, and this cluster has none.
-  Async<Status> CheckHasTablesOf(BackupStoragePtr storage);
+  // The tables that the latest time of the log restores.
+  Async<Result<std::vector<table::Definition>>> LastTablesOf(std::string url, BackupStoragePtr storage);
+  // kConflict: this cluster does not continue one of these tables.
+  Async<Status> CheckHasTablesOf(std::string url, BackupStoragePtr storage);
+  // The backups beside the log go with it, unless they are those of a third cluster.
+  Async<Status> InheritBackups(BackupStoragePtr folder, Bytes predecessor);
+  Async<Status> PutOwner(BackupStoragePtr folder, std::string file);
   // Makes the folder this cluster's.
   Async<Status> ClaimFolder(LogSettings settings);
   // Rule R13. Sets the cut and its time.
