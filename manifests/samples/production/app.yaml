@@ -35,10 +35,11 @@ spec:
             - {name: PYTHONPATH, value: /tmp/packages}
             - {name: AWS_CA_BUNDLE, value: /dynamo/ca.crt}
             - {name: AWS_EC2_METADATA_DISABLED, value: "true"}
-            - {name: AWS_DEFAULT_REGION, value: us-east-1}
             # Unlike envFrom, these make the pod wait until the operator has written the keys and the address.
             - name: AWS_ENDPOINT_URL_DYNAMODB
               valueFrom: {secretKeyRef: {name: orders-dynamo, key: AWS_ENDPOINT_URL_DYNAMODB}}
+            - name: AWS_DEFAULT_REGION
+              valueFrom: {secretKeyRef: {name: orders-dynamo, key: AWS_DEFAULT_REGION}}
             - name: AWS_ACCESS_KEY_ID
               valueFrom: {secretKeyRef: {name: orders-dynamo, key: AWS_ACCESS_KEY_ID}}
             - name: AWS_SECRET_ACCESS_KEY

@@ -22,6 +22,8 @@ bool IsEmpty(const json::value& value) {
 bool MayBeOmitted(std::string_view field, const json::value& value) {
   static const std::set<std::string_view> kept = {"allowPrivilegeEscalation", "automountServiceAccountToken",
                                                   "enableServiceLinks", "maxUnavailable", "minAvailable"};
+  // Before Kubernetes 1.33, the API server drops it by default.
+  if (field == "resizePolicy") return true;
   return IsEmpty(value) || ((value == false || value == 0) && !kept.contains(field));
 }
 

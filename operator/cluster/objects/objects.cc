@@ -26,11 +26,25 @@ Object Port(const char* name, int port) {
   return {{"name", name}, {"port", port}, {"targetPort", name}, {"protocol", "TCP"}};
 }
 
+// A service mesh passes these bytes on as they are. Otherwise it takes the protocol from the name, or guesses it.
+Object OpaquePort(const char* name, int port) {
+  Object opaque = Port(name, port);
+  opaque["appProtocol"] = "tcp";
+  return opaque;
+}
+
+Object ClientPort(const ClusterSpec& spec, const std::string& name, int port) {
+  const bool is_http = name == "http" || name == "dynamodb";
+  const bool may_have_tls =
+      spec.tls_clients != ClusterSpec::ClientTls::kDisabled || spec.config.contains("tls-client-folder");
+  return is_http && !may_have_tls ? Port(name.c_str(), port) : OpaquePort(name.c_str(), port);
+}
+
 Object RenderSitesService(const ClusterSpec& spec) {
   Object service = Service(spec, spec.SitesServiceName(),
                            {{"type", spec.sites.service_type},
                             {"selector", SelectorLabels(spec)},
-                            {"ports", json::array{Port("sites", kSitePort)}}});
+                            {"ports", json::array{OpaquePort("sites", kSitePort)}}});
   service["metadata"].get_object()["annotations"] = spec.sites.service_annotations;
   if (!spec.sites.source_ranges.empty())
     service["spec"].get_object()["loadBalancerSourceRanges"] = spec.sites.source_ranges;
@@ -65,7 +79,9 @@ void AddAwsFields(const RenderInput& input, int port, Object* data) {
   for (const char* field : {kAwsEndpointField, kAwsStreamsEndpointField})
     (*data)[field] =
         fmt::format("{}://{}:{}", input.refuses_plaintext ? "https" : "http", input.spec->Endpoint(), port);
-  for (const char* region : {"AWS_REGION", "AWS_DEFAULT_REGION"}) (*data)[region] = "us-east-1";
+  // A site passes some requests on to the site that their region names.
+  const std::string region = input.spec->IsSite() ? input.spec->sites.name : "us-east-1";
+  for (const char* field : {"AWS_REGION", "AWS_DEFAULT_REGION"}) (*data)[field] = region;
   for (const char* field : {kAwsKeyIdField, kAwsSecretField}) {
     if (const auto found = input.login.find(field); found != input.login.end()) (*data)[field] = found->second;
   }
@@ -114,8 +130,8 @@ Object RetainedMetadata(const ClusterSpec& spec, const std::string& name) {
 }
 
 Object RenderClientService(const ClusterSpec& spec) {
-  json::array ports{Port("http", kHttpPort), Port("pb", kPbPort)};
-  for (const auto& [api, port] : spec.ClientPorts()) ports.push_back(Port(api.c_str(), port));
+  json::array ports{ClientPort(spec, "http", kHttpPort), ClientPort(spec, "pb", kPbPort)};
+  for (const auto& [api, port] : spec.ClientPorts()) ports.push_back(ClientPort(spec, api, port));
   Object service = Service(
       spec, spec.name, {{"type", spec.service_type}, {"selector", SelectorLabels(spec)}, {"ports", std::move(ports)}});
   MergeTemplate(spec.service_template, &service);
@@ -133,7 +149,7 @@ Object RenderHeadlessService(const ClusterSpec& spec) {
                   {"clusterIP", "None"},
                   {"publishNotReadyAddresses", true},
                   {"selector", SelectorLabels(spec)},
-                  {"ports", json::array{Port("peer", kPeerPort), Port("admin", kAdminPort)}}});
+                  {"ports", json::array{OpaquePort("peer", kPeerPort), Port("admin", kAdminPort)}}});
 }
 
 Object RenderDisruptionBudget(const RenderInput& input) {
@@ -276,7 +292,8 @@ std::vector<RenderedObject> RenderAll(const RenderInput& input) {
   }
   if (spec.pod_monitor && input.pod_monitors) all.push_back({PodMonitors(), RenderPodMonitor(spec)});
   if (input.ring_formed) all.push_back({kube::Secrets(), RenderBinding(input)});
-  if (input.ring_formed && input.restore.IsPending()) all.push_back({DynamoRestores(), RenderFirstRestore(input)});
+  if (input.ring_formed && input.restore.IsPending() && !input.restore.url.empty())
+    all.push_back({DynamoRestores(), RenderFirstRestore(input)});
   if (spec.refused)
     std::erase_if(all, [&input](const RenderedObject& rendered) { return !IsAlwaysKnown(input, rendered); });
   if (spec.service_refused) {

@@ -224,6 +224,8 @@ Object Container(const RenderInput& input, const RackSpec& rack) {
           {"env", DecidedEnvironment(input, rack)},
           {"ports", std::move(ports)},
           {"resources", spec.resources},
+          // A node reads its memory limit only when it starts.
+          {"resizePolicy", json::array{Object{{"resourceName", "memory"}, {"restartPolicy", "RestartContainer"}}}},
           {"lifecycle", BeforeItStops(spec)},
           // The node responds only after the recovery of its log, which may take long. The kubelet
           // waits up to an hour.

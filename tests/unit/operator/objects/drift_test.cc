@@ -19,6 +19,12 @@ TEST(Drift, WhatTheApiServerRewritesIsNoChange) {
   EXPECT_FALSE(MatchesDesired(parse("{}"), parse(R"({"allowPrivilegeEscalation": false})")));
 }
 
+TEST(Drift, ResizePolicyThatAnOlderApiServerDropsIsNoChange) {
+  const auto desired = parse(R"({"resizePolicy": [{"restartPolicy": "RestartContainer"}]})");
+  EXPECT_TRUE(MatchesDesired(parse("{}"), desired));
+  EXPECT_FALSE(MatchesDesired(parse(R"({"resizePolicy": [{"restartPolicy": "NotRequired"}]})"), desired));
+}
+
 TEST(Drift, AddedItemsAndListsAreAdditions) {
   const auto desired = parse(R"({"containers": [{"env": [{"name": "a"}]}]})");
   for (const char* there : {R"({"containers": [{"env": [{"name": "a"}, {"name": "b"}]}]})",

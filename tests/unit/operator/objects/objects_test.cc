@@ -318,6 +318,38 @@ TEST(Objects, BindingHasAllThatAnSdkOfAwsNeeds) {
   EXPECT_EQ(field(kAwsKeyIdField), "");
 }
 
+TEST(Objects, BindingOfASiteHasItsNameAsTheRegion) {
+  const auto region = [](const Object& fields, const std::string& variable) {
+    const ClusterSpec spec = SpecOf(fields);
+    return *Base64Decode(StringAt(RenderBinding(InputFor(spec)), "data." + variable));
+  };
+  for (const char* variable : {"AWS_REGION", "AWS_DEFAULT_REGION"}) {
+    EXPECT_EQ(region({{"sites", {{"name", "eu-west-1"}}}}, variable), "eu-west-1");
+    EXPECT_EQ(region({}, variable), "us-east-1");
+  }
+}
+
+TEST(Objects, OnlyPortsOfPlaintextHttpAreLeftToAMesh) {
+  const auto protocols = [](const Object& service) {
+    std::string all;
+    for (const json::value& port : kube::ArrayAt(service, "spec.ports"))
+      all += StringAt(port.get_object(), "name") + "=" + StringAt(port.get_object(), "appProtocol") + " ";
+    return all;
+  };
+  const auto of_clients = [&](const Object& fields) { return protocols(RenderClientService(SpecOf(fields))); };
+  EXPECT_EQ(of_clients({{"config", {{"redis-port", 6379}}}}), "http= pb=tcp dynamodb= redis=tcp ");
+  for (const char* mode : {"Optional", "Required"})
+    EXPECT_EQ(of_clients({{"tls", {{"clients", mode}}}}), "http=tcp pb=tcp dynamodb=tcp ");
+  EXPECT_EQ(of_clients({{"config", {{"tls-client-folder", "/own"}}}}), "http=tcp pb=tcp dynamodb=tcp ");
+  EXPECT_EQ(protocols(RenderHeadlessService(Zones())), "peer=tcp admin= ");
+}
+
+TEST(Objects, NodeRestartsWhenItsMemoryIsResized) {
+  const ClusterSpec spec = Zones();
+  EXPECT_EQ(json::serialize(kube::ArrayAt(ContainerOf(RenderStatefulSet(InputFor(spec), 0)), "resizePolicy")),
+            R"([{"resourceName":"memory","restartPolicy":"RestartContainer"}])");
+}
+
 TEST(Objects, TheBudgetIsTheRequestWhereThereIsNoLimit) {
   const auto arguments = [](const char* fields) {
     const ClusterSpec spec = SpecOf(json::parse(fields).as_object());
