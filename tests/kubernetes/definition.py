@@ -12,6 +12,11 @@ CRD = ROOT / "charts" / "dynamo-operator" / "crd" / "dynamoclusters.yaml"
 SPEC = {"replicas": 3, "racks": [{"name": "a"}, {"name": "b"}], "storage": {"size": "10Gi", "storageClassName": "fast"}}
 CERT_MANAGER = {"peers": "CertManager", "clients": "Required", "issuerRef": {"name": "ca"}}
 
+
+def limit(resource: str, amount: str | int) -> dict:
+    return {"pod": {"resources": {"limits": {resource: amount}}}}
+
+
 # Error text, a rejected spec and a similar accepted one. Each is merged over SPEC.
 RULES = [
     ("replicas must be at least replication.factor", {"replicas": 2}, {"replicas": 4}),
@@ -28,6 +33,16 @@ RULES = [
     ("peersSecret is needed", {"tls": {"peers": "SecretRef"}}, {"tls": {"peers": "SecretRef", "peersSecret": "tls"}}),
     ("spec.pod.resources.limits.memory", {"pod": {"resources": {"limits": {"memory": "2gi"}}}},
      {"pod": {"resources": {"limits": {"memory": "2Gi", "cpu": 0.5}}}}),
+    ("spec.pod.resources.limits.memory", limit("memory", "512m"), limit("memory", "512Mi")),
+    ("spec.pod.resources.limits.memory", limit("memory", 512), limit("memory", 536870912)),
+    ("spec.pod.resources.limits.memory", limit("memory", "512"), limit("memory", "1181116006400m")),
+    ("spec.pod.resources.limits.ephemeral-storage", limit("ephemeral-storage", "500m"), limit("ephemeral-storage", "1e9")),
+    ("a setting is unknown", {"config": {"dynamodb-prot": 8000}}, {"config": {"dynamodb-port": 8000, "seeds": "a:8099", "tls-peer": False}}),
+    ("spec.config.shards", {"config": {"shards": "many"}}, {"config": {"shards": "$(CORES)"}}),
+    ("spec.config.log-level", {"config": {"log-level": "verbose"}}, {"config": {"log-level": "INFO"}}),
+    ("spec.config.redis-cluster", {"config": {"redis-cluster": "yes"}}, {"config": {"redis-cluster": "true"}}),
+    ("spec.backup.log.whenFound", {"backup": {"log": {"url": "s3://b", "whenFound": "restore"}}},
+     {"backup": {"log": {"url": "s3://b", "whenFound": "Restore"}}}),
     ("spec.ring.partitions", {"ring": {"partitions": 100}}, {"ring": {"partitions": 128}}),
     ("spec.racks[0].name", {"racks": [{"name": "A"}]}, {"racks": [{"name": "a-1"}]}),
     ("spec.storage.size", {"storage": {"size": "ten"}}, {"storage": {"size": "1500M"}}),
@@ -50,6 +65,7 @@ TRANSITIONS = [
     ("storageClassName cannot be changed", {"storage": {"storageClassName": "slow"}}, {"storage": {"storageClassName": "fast"}}),
     ("storageClassName cannot be changed", {"storage": {"storageClassName": None}}, {"storage": {"storageClassName": "fast"}}),
     ("a rack cannot be removed or renamed", {"racks": [{"name": "a"}, {"name": "c"}]}, {"racks": [{"name": "b"}, {"name": "a"}, {"name": "c"}]}),
+    ("a setting is unknown", {"config": {"shard": 1}}, {"config": {"shards": 1}}),
     ("replicas must be at least replication.factor", {"replicas": 1}, {"replicas": 5}),
 ]
 # Names of a cluster, with the name of its rack.
@@ -96,6 +112,33 @@ def validation(kube: Kubernetes) -> str:
     expect(kube, "replicas must be at least", "scale", "dyn/demo", "--replicas=2")
     expect(kube, "", "scale", "dyn/demo", "--replicas=4")
     return f"{len(RULES) + len(TRANSITIONS) + len(NAMES) + 2} rejected, each with a similar accepted one"
+
+
+def earlier_mistakes(kube: Kubernetes) -> str:
+    """A resource that an earlier definition has accepted can still be changed."""
+    spec = "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties"
+    checks = ("config/x-kubernetes-validations", "config/properties/shards/pattern", "pod/properties/resources/allOf")
+    kube.shell("kubectl", "patch", "crd", "dynamoclusters.dynamo.internal", "--type=json", "--patch",
+               json.dumps([{"op": "remove", "path": f"{spec}/{check}"} for check in checks]))
+    mistakes = {**limit("memory", "512m"), "config": {"dynamodb-prot": 8000, "shards": "many"}}
+
+    def accepts(*arguments: str, stdin: str) -> bool:
+        try:
+            kube.kubectl(*arguments, "--filename", "-", stdin=stdin)
+        except Failed:
+            return False
+        return True
+
+    wait_for("the lenient definition", 30, lambda: accepts("create", stdin=cluster("earlier", mistakes)))
+    kube.kubectl("apply", "--server-side", "--force-conflicts", "--filename", str(CRD))
+    wait_for("the strict definition", 30, lambda: not accepts("create", "--dry-run=server", stdin=cluster("later", mistakes)))
+    patch = ("patch", "dyn", "earlier", "--type=merge", "--patch")
+    expect(kube, "", *patch, json.dumps({"spec": {"paused": True, "config": {"log-level": "debug"}}}))
+    expect(kube, "", *patch, json.dumps({"status": {"clusterID": "c"}}), "--subresource=status")
+    expect(kube, "", "scale", "dyn/earlier", "--replicas=4")
+    expect(kube, "a setting is unknown", *patch, json.dumps({"spec": {"config": {"log-levle": "debug"}}}))
+    kube.kubectl("delete", "dyn", "earlier")
+    return "its spec, its status and its size were changed"
 
 
 def defaults(kube: Kubernetes) -> str:
@@ -210,7 +253,7 @@ def alerts(kube: Kubernetes) -> str:
     return monitoring.check_alerts()
 
 
-STEPS = [("definition: validation", validation), ("definition: defaults", defaults),
+STEPS = [("definition: validation", validation), ("definition: earlier mistakes", earlier_mistakes), ("definition: defaults", defaults),
          ("definition: charts", charts), ("definition: alerts", alerts), ("definition: kube-score", score), ("definition: manifests", manifests),
          ("definition: certificates", certificates),
          ("definition: removed", removed)]

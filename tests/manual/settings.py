@@ -12,14 +12,21 @@ import pathlib
 import re
 import subprocess
 import sys
+import textwrap
 from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs" / "reference" / "settings.md"
 DEFINITION = ROOT / "charts" / "dynamo-operator" / "crd" / "dynamoclusters.yaml"
-INDENT = " " * 20
+INDENT, RULE_INDENT = " " * 20, " " * 24
+CONFIG, FIELDS = "\n                config:\n", "settings.py writes them.\n"
 TOPIC = re.compile(r"^(?P<topic>[A-Z][^:]*):$")
 SETTING = re.compile(r"^  --(?P<name>\S+) [^\s=]+(?:=(?P<default>\S+))?(?:\s+(?P<help>\S.*))?$")
+
+# What a node takes for a value of the kind, or a bit more. Kubernetes replaces $(NAME). The operator reads sizes and durations.
+PATTERNS = {"NUMBER": "^[0-9]|[$][(]", "LEVEL": "^(?i:debug|info|warn|warning|error)$|[$][(]",
+            "MODE": "^(?i:off|no|false|optional|required)$|[$][(]", "true|false": "^(?i:true|false)$|[$][(]"}
+SCALARS = ("NUMBER", "BYTES", "MS", "LEVEL", "TEXT")
 
 
 class Section(NamedTuple):
@@ -44,12 +51,32 @@ def table_of(help_text: str) -> str:
     return "\n".join(rows) + "\n"
 
 
+def kinds_of(help_text: str) -> dict[str, str]:
+    """By the name of the setting."""
+    return dict(re.findall(r"^  --(\S+) (NUMBER|BYTES|MS|LEVEL|TEXT|LIST|MODE|true\|false)(?:=| |$)", help_text, re.M))
+
+
+def decided_settings() -> list[str]:
+    """Those that the definition declares by hand, with a rule of their own."""
+    return re.findall(rf"^{INDENT}([\w-]+): {{.*x-kubernetes-validations", DEFINITION.read_text().partition(CONFIG)[2].partition(FIELDS)[0], re.M)
+
+
+def field_of(name: str, kind: str) -> str:
+    """A schema has no type for what may be a Boolean or a text."""
+    schema = "x-kubernetes-int-or-string: true" if kind in SCALARS else "x-kubernetes-preserve-unknown-fields: true"
+    pattern = f', pattern: "{PATTERNS[kind]}"' if kind in PATTERNS else ""
+    return f"{INDENT}{name}: {{{schema}{pattern}, description: See docs/reference/settings.md.}}\n"
+
+
 def fields_of(help_text: str) -> str:
-    """A schema has no type for what may be a list, a Boolean or a text, so those settings are not declared."""
-    decided = re.findall(rf"^{INDENT}([\w-]+): {{x-kubernetes-int-or-string: true, maxLength", DEFINITION.read_text(), re.M)
-    names = re.findall(r"^  --(\S+) (?:NUMBER|BYTES|MS|LEVEL|TEXT)(?:=| |$)", help_text, re.M)
-    return "".join(f"{INDENT}{name}: {{x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}}\n"
-                   for name in names if name not in decided)
+    decided = decided_settings()
+    return "".join(field_of(name, kind) for name, kind in kinds_of(help_text).items() if name not in decided)
+
+
+def names_of(help_text: str) -> str:
+    """For the rule that counts the declared settings."""
+    names = ", ".join(f"'{name}'" for name in sorted({*decided_settings(), *kinds_of(help_text)}))
+    return textwrap.fill(names, 170, initial_indent=RULE_INDENT, subsequent_indent=RULE_INDENT, break_on_hyphens=False) + "\n"
 
 
 def check_or_write(action: str, command: str, *sections: Section) -> int:
@@ -72,7 +99,8 @@ def main(program: str, action: str = "") -> int:
         return 0
     return check_or_write(action, f"{__file__} {program}",
                           Section(PAGE, "<!-- settings -->\n", "<!-- end of settings -->\n", table_of(help_text)),
-                          Section(DEFINITION, "settings.py writes them.\n", f"{INDENT}# End of the settings.\n", fields_of(help_text)))
+                          Section(DEFINITION, FIELDS, f"{INDENT}# End of the settings.\n", fields_of(help_text)),
+                          Section(DEFINITION, "size(c) - [\n", f"{RULE_INDENT}].filter(", names_of(help_text)))
 
 
 if __name__ == "__main__":

@@ -218,12 +218,13 @@ spec:
                       # The API server would drop a mistyped field, and the log would keep the default number of days.
                       x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-validations:
-                        - {rule: "size(dyn(self)) == 1 + (has(self.days) ? 1 : 0) + (has(self.takeOver) ? 1 : 0)", message: "a field is unknown or has no value; the fields are url, days and takeOver"}
+                        - {rule: "size(dyn(self)) == 1 + (has(self.days) ? 1 : 0) + (has(self.whenFound) ? 1 : 0) + (has(self.takeOver) ? 1 : 0)", message: "a field is unknown or has no value; the fields are url, days, whenFound and takeOver"}
                       required: [url]
                       properties:
                         url: {type: string, minLength: 1, maxLength: 1000, pattern: "^(file:///|s3://).+$", description: "Folder of backups, as in s3://BUCKET/PREFIX. The log is written to log/ in that folder."}
                         days: {type: integer, format: int32, minimum: 1, maximum: 3650, default: 35, description: Number of days for which a time stays restorable.}
-                        takeOver: {type: boolean, default: false, description: "If true when the log starts, it continues the log of another cluster in that folder, which can then no longer write there."}
+                        whenFound: {type: string, enum: [Wait, Restore], description: "What a new cluster without restoreFrom does if url has the log of another cluster. With Wait, the default, it admits no clients. With Restore, it restores and continues that log if the log stands still for two minutes, and otherwise waits."}
+                        takeOver: {type: boolean, default: false, description: "If true when the log starts, it continues the log of another cluster in that folder, even of one that runs. That cluster can then write neither its log nor backups there. The tables of the log must have been restored."}
                 sites:
                   type: object
                   description: Replication of bucket types between this cluster and clusters in other regions.
@@ -306,6 +307,27 @@ spec:
                   maxProperties: 100
                   default: {}
                   x-kubernetes-preserve-unknown-fields: true
+                  x-kubernetes-validations:
+                    # A rule sees only declared fields, but can count all. An update may keep as many unknown ones as there were.
+                    # tests/manual/settings.py writes the list.
+                    - optionalOldSelf: true
+                      message: "a setting is unknown; docs/reference/settings.md and `kubectl explain dyn.spec.config` list all"
+                      rule: >-
+                        [[dyn(self), dyn(oldSelf.orValue(self))].map(c, size(c) - [
+                        'admin-port', 'admin-token-file', 'advertise-address', 'allowed-hosts', 'anti-entropy-bytes-per-second', 'anti-entropy-interval-ms',
+                        'anti-entropy-rescan-ms', 'auth-allow-plaintext', 'auth-optional', 'auth-users-file', 'background-bytes-per-second-min',
+                        'backup-bytes-per-second', 'backup-credentials-folder', 'backup-log-backlog-bytes', 'backup-s3-ca-file', 'backup-s3-encryption',
+                        'backup-s3-endpoint', 'backup-s3-region', 'capacity', 'clock-ahead-max-ms', 'clock-cache-entries', 'closing', 'config', 'create-timeout-ms',
+                        'data-dir', 'departure-grace-ms', 'drain-timeout-ms', 'dynamodb-allowed-origins', 'dynamodb-enforce-throughput', 'dynamodb-port',
+                        'gossip-interval-ms', 'gossip-timeout-ms', 'hedge-after-min-ms', 'hint-bytes-max', 'hint-retry-ms', 'http-port', 'insecure', 'listen-address',
+                        'log-level', 'memory-budget-bytes', 'name', 'object-bytes-max', 'pb-port', 'peer-port', 'probe-interval-ms', 'probe-timeout-ms',
+                        'reap-age-min-ms', 'reap-bytes-per-second', 'reap-clock-entries-max', 'reap-interval-ms', 'redis-cluster', 'redis-cluster-host', 'redis-port',
+                        'replica-timeout-ms', 'request-timeout-max-ms', 'request-timeout-ms', 'requests-in-flight-max', 'secrets', 'secure-referer-check',
+                        'seed-retry-max-ms', 'seed-retry-min-ms', 'seeds', 'seeds-dns', 'seeds-kubernetes', 'shards', 'siblings-max', 'site-compare-interval-ms',
+                        'site-member-wait-ms', 'site-port', 'site-queue-bytes-max', 'slow-request-ms', 'sst-file-bytes', 'stream-retention-ms', 'suspicion-timeout-ms',
+                        'sync-interval-ms', 'tls-admin', 'tls-admin-folder', 'tls-client', 'tls-client-folder', 'tls-peer', 'tls-peer-folder', 'tls-reload-interval-ms',
+                        'tls-site-folder', 'transfer-bytes-per-second', 'transfer-max-concurrent', 'volumes-encrypted', 'zone'
+                        ].filter(name, c[?name].hasValue()).size())].all(unknown, unknown[0] <= (oldSelf.hasValue() ? unknown[1] : 0))
                   properties:
                     http-port: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Port of the HTTP API.", x-kubernetes-validations: [{rule: "string(self) == '8098'", message: "must be 8098; for another port, create a Service with targetPort http"}]}
                     pb-port: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Port of the Protocol Buffers API.", x-kubernetes-validations: [{rule: "string(self) == '8087'", message: "must be 8087; for another port, create a Service with targetPort pb"}]}
@@ -329,14 +351,16 @@ spec:
                     transfer-bytes-per-second: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Limit for moving partitions.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; use spec.transfer.bandwidth"}]}
                     anti-entropy-interval-ms: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Time between comparisons.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; use spec.antiEntropy.interval"}]}
                     config: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "File with settings.", x-kubernetes-validations: [{rule: "false", message: "cannot be set; write the settings of the file into spec.config"}]}
-                    # Other settings, for tools that know only declared fields. tests/manual/settings.py writes them.
-                    log-level: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    # All other settings. tests/manual/settings.py writes them.
+                    log-level: {x-kubernetes-int-or-string: true, pattern: "^(?i:debug|info|warn|warning|error)$|[$][(]", description: See docs/reference/settings.md.}
                     slow-request-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     drain-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    redis-port: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    redis-port: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
+                    redis-cluster: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     redis-cluster-host: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    dynamodb-port: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    site-port: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    dynamodb-port: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
+                    site-port: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
+                    seeds: {x-kubernetes-preserve-unknown-fields: true, description: See docs/reference/settings.md.}
                     seeds-dns: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     seed-retry-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     seed-retry-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
@@ -347,19 +371,19 @@ spec:
                     probe-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     suspicion-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     clock-ahead-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    shards: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    shards: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     memory-budget-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    clock-cache-entries: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    clock-cache-entries: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     background-bytes-per-second-min: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     sync-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     sst-file-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     request-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     object-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    siblings-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    siblings-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     request-timeout-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     replica-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     hedge-after-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    requests-in-flight-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    requests-in-flight-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     hint-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     hint-retry-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     anti-entropy-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
@@ -367,9 +391,10 @@ spec:
                     departure-grace-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     reap-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     reap-age-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    reap-clock-entries-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    reap-clock-entries-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     reap-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     stream-retention-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    dynamodb-enforce-throughput: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     site-queue-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     site-member-wait-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     site-compare-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
@@ -380,10 +405,17 @@ spec:
                     backup-s3-encryption: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-log-backlog-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    tls-client: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:off|no|false|optional|required)$|[$][(]", description: See docs/reference/settings.md.}
                     tls-client-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     tls-site-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    tls-peer: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:off|no|false|optional|required)$|[$][(]", description: See docs/reference/settings.md.}
                     tls-peer-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     auth-users-file: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    auth-allow-plaintext: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
+                    secure-referer-check: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
+                    allowed-hosts: {x-kubernetes-preserve-unknown-fields: true, description: See docs/reference/settings.md.}
+                    dynamodb-allowed-origins: {x-kubernetes-preserve-unknown-fields: true, description: See docs/reference/settings.md.}
+                    volumes-encrypted: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     tls-reload-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     # End of the settings.
                 pod:
@@ -396,6 +428,17 @@ spec:
                       description: Compute resources (requests and limits) of the container.
                       default: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 1Gi}}
                       x-kubernetes-preserve-unknown-fields: true
+                      # A rule cannot read a value that may be a fraction or a text. These patterns refuse a size in m, which is a
+                      # thousandth of a byte, and a short number without Mi or Gi. The operator checks the amounts.
+                      allOf:
+                        - properties:
+                            limits:
+                              properties:
+                                memory: {minimum: 1048576, pattern: "([MGTPE]i?|[0-9]{4}(k|Ki)|[0-9]{7}|[0-9]{10}m|[eE][+]?[0-9]+)$"}
+                        - properties:
+                            limits:
+                              properties:
+                                ephemeral-storage: {minimum: 1048576, pattern: "([MGTPE]i?|[0-9]{4}(k|Ki)|[0-9]{7}|[0-9]{10}m|[eE][+]?[0-9]+)$"}
                       properties:
                         requests: {type: object, additionalProperties: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?[0-9]+))?$"}, description: Minimum amount of each resource.}
                         limits: {type: object, additionalProperties: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?[0-9]+))?$"}, description: Maximum amount of each resource.}
@@ -532,10 +575,19 @@ spec:
                   description: The backup that the cluster began with.
                   properties:
                     state: {type: string, description: "Pending, Complete, Partial or Failed."}
-                    url: {type: string, description: Where the backup is.}
+                    url: {type: string, description: "Where the backup is. Empty while a new cluster looks for the log of a lost one."}
                     backup: {type: string, description: ID of the backup. Empty if it was the latest.}
                     time: {type: string, description: "Time of the tables, as it was asked for."}
                     endedAt: {type: string, format: date-time, description: Time when the restore ended. A DynamoRestore that was created earlier does not run.}
+                predecessor:
+                  type: object
+                  description: The cluster whose log this one has found at its creation.
+                  properties:
+                    state: {type: string, description: "Silent while the log stands still, Running once that cluster was seen to run, Lost once this cluster replaces it."}
+                    url: {type: string, description: Where the log is.}
+                    clusterID: {type: string, description: ID of that cluster.}
+                    rounds: {type: integer, format: int64, description: Number of rounds that the log had when it was found.}
+                    silentSince: {type: string, format: date-time, description: Since when the log is known to stand still.}
                 log:
                   type: object
                   description: The log of tables.

@@ -11,6 +11,8 @@ namespace dynamo::op {
 
 inline constexpr char kMemoryBudgetSetting[] = "memory-budget-bytes";
 
+// kInvalidArgument: Kubernetes would not start the node's container, which shows only after the old pod has stopped.
+Status CheckLimitsOfNode(const ClusterSpec& spec);
 // kInvalidArgument: spec.config has a budget above the container's limit.
 Status CheckMemoryBudget(const ClusterSpec& spec);
 

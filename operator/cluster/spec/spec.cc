@@ -336,6 +336,12 @@ Status CheckResources(const Object& resources, const std::string& where) {
       const std::string text = amount.is_string() ? std::string(amount.get_string()) : json::serialize(amount);
       if (!ParseAmount(text))
         return wrong(field + "." + name, "invalid quantity \"" + text + "\"; expected a value such as 500m or 2Gi");
+      const bool limits_bytes = part == "limits" && (name == "memory" || name == "ephemeral-storage");
+      if (limits_bytes && ParseAmount(text) > 0.0 && ParseAmount(text) < ParseAmount("1Mi")) {
+        return wrong(
+            field + "." + name,
+            text + " is too small for a container; write megabytes as Mi, since m means a thousandth of a byte");
+      }
     }
   }
   return {};
@@ -454,7 +460,9 @@ Status ReadTemplates(const Object& object, ClusterSpec* spec) {
 }
 
 // Must follow ReadTemplates.
-Status CheckMemory(const Object& /*object*/, ClusterSpec* spec) { return CheckMemoryBudget(*spec); }
+Status CheckMemory(const Object& /*object*/, ClusterSpec* spec) {
+  return CheckLimitsOfNode(*spec).and_then([spec] { return CheckMemoryBudget(*spec); });
+}
 
 Status ReadStorage(const Object& object, ClusterSpec* spec) {
   spec->has_storage_class = Find(object, "spec.storage.storageClassName") != nullptr;
@@ -557,6 +565,8 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   spec.restore_url = StringAt(object, "spec.restoreFrom.url");
   spec.restore_backup = StringAt(object, "spec.restoreFrom.backup");
   spec.restore_time = StringAt(object, "spec.restoreFrom.time");
+  spec.has_log = !StringAt(object, "spec.backup.log.url").empty();
+  spec.restores_found_log = StringAt(object, "spec.backup.log.whenFound") == "Restore";
   spec.ignored = IgnoredFields(object, spec.read_quorum);
   for (const auto read : {CheckAllWasRead, ReadStorage, ReadSites, ReadConfig, ReadPod, ReadAdmin, ReadTls, ReadAuth,
                           UseWantedSecurity, ReadTemplates, CheckMemory, ReadMonitoring, ReadBackground,

@@ -115,14 +115,16 @@ struct ClusterSpec {
   bool closing = false;            // Nodes also serve clients without a login.
   bool admin_token = false;        // Nodes refuse administrators without the token in AdminSecretName().
   // ----
-  std::string tls_clients_secret;                // Provided by the user; empty: the default name.
-  std::vector<std::string> tls_extra_names;      // DNS names besides those of the Service.
-  IssuerRef tls_issuer;                          // For kCertManager.
-  std::string tls_rotate_token;                  // A change requests a new certificate authority.
-  std::string backup_credentials_secret;         // Holds the keys for S3; empty: there is none.
-  std::string backup_volume_claim;               // Shared by all nodes; empty: there is none.
-  std::string restore_url, restore_backup;       // What a new cluster begins with; an empty backup: the latest.
-  std::string restore_time;                      // Of its tables, which then come from the log.
+  std::string tls_clients_secret;            // Provided by the user; empty: the default name.
+  std::vector<std::string> tls_extra_names;  // DNS names besides those of the Service.
+  IssuerRef tls_issuer;                      // For kCertManager.
+  std::string tls_rotate_token;              // A change requests a new certificate authority.
+  std::string backup_credentials_secret;     // Holds the keys for S3; empty: there is none.
+  std::string backup_volume_claim;           // Shared by all nodes; empty: there is none.
+  std::string restore_url, restore_backup;   // What a new cluster begins with; an empty backup: the latest.
+  std::string restore_time;                  // Of its tables, which then come from the log.
+  bool has_log = false;
+  bool restores_found_log = false;               // spec.backup.log.whenFound is Restore.
   std::string cluster_domain = "cluster.local";  // DNS domain of the Kubernetes cluster, not from the resource.
   // From the status. Running nodes change between plaintext and TLS by way of "optional".
   std::string tls_peer_mode = "off";

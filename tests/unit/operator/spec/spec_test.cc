@@ -48,6 +48,31 @@ TEST(ClusterSpec, RefusesABudgetAboveTheLimitOfTheContainer) {
       "");
 }
 
+TEST(ClusterSpec, RefusesResourcesWithWhichNoPodStarts) {
+  const auto refusal = [](const std::string& fields) {
+    const ClusterSpec spec = SpecOf(json::parse(fields).as_object());
+    return spec.refused ? spec.refused->message : "";
+  };
+  const auto of_pod = [&](const std::string& resources) {
+    return refusal(R"({"pod": {"resources": )" + resources + "}}");
+  };
+  const auto of_container = [&](const std::string& name, const std::string& limit) {
+    Object container{{"name", name}, {"resources", {{"limits", {{"memory", limit}}}}}};
+    if (name != "node") container["image"] = "sidecar";
+    return refusal(R"({"podTemplate": {"spec": {"containers": [)" + json::serialize(container) + "]}}}");
+  };
+  EXPECT_THAT(of_pod(R"({"limits": {"memory": "512m"}})"), HasSubstr("limits.memory: 512m is too small"));
+  EXPECT_THAT(of_pod(R"({"limits": {"memory": 512}})"), HasSubstr("512 is too small"));
+  EXPECT_THAT(of_pod(R"({"limits": {"ephemeral-storage": "500m"}})"), HasSubstr("500m is too small"));
+  EXPECT_THAT(of_pod(R"({"limits": {"memory": "4Mi"}})"), HasSubstr("no node starts with 4Mi"));
+  EXPECT_THAT(of_pod(R"({"requests": {"cpu": 2}, "limits": {"cpu": "500m"}})"), HasSubstr("requests.cpu: 2 is more"));
+  EXPECT_THAT(of_container("node", "512Mi"), HasSubstr("requests.memory: 1Gi is more"));
+  EXPECT_THAT(of_container("logs", "64m"), HasSubstr("[logs].resources.limits.memory: 64m is too small"));
+  EXPECT_EQ(of_container("logs", "16Mi"), "");
+  EXPECT_EQ(of_pod(R"({"requests": {"cpu": 0.5, "memory": "64Mi"}, "limits": {"cpu": "500m", "memory": "64Mi"}})"), "");
+  EXPECT_EQ(of_pod(R"({"limits": {"memory": "1181116006400m"}})"), "") << "1.1Gi as Kubernetes writes it";
+}
+
 TEST(ClusterSpec, RefusesWhatIsTooLargeToCopyIntoEachRackAndPod) {
   const auto refusal = [](int racks, const char* field, const Object& value) {
     json::array all;
