@@ -87,7 +87,7 @@ std::optional<kube::Condition> WhyNotChangeLog(const Object& cluster) {
     return NotCurrent("ClusterPaused", "the log does not follow spec.backup.log while spec.paused is true");
   // The folder may be the one that is being restored: a base of the half-filled cluster would become its latest time.
   if (StringAt(cluster, "status.restore.state") == "Pending")
-    return NotCurrent(kClusterRestoring, "the log starts when the cluster has restored spec.restoreFrom");
+    return NotCurrent(kClusterRestoring, "the log starts when the cluster has finished its initial restore");
   return std::nullopt;
 }
 
@@ -108,8 +108,9 @@ kube::Condition StateAfterError(const Error& error) {
   // The admin API has one status for all conflicts.
   if (error.message.find("--take-over") == std::string::npos) return NotCurrent("NodeRefused", message);
   return NotCurrent("FolderTaken",
-                    "the folder has the log of another cluster. If that cluster is lost, set spec.backup.log.takeOver: "
-                    "true to continue its log; otherwise choose another url");
+                    "the folder has the log of another cluster. If that cluster is lost, first restore its tables "
+                    "(a DynamoRestore with time: latest and all: true), and then set spec.backup.log.takeOver: true; "
+                    "otherwise choose another url");
 }
 
 LogRecord WithLog(LogRecord record, const admin::BackupLogSettings& wanted, const admin::BackupLog& log, bool exact) {

@@ -141,7 +141,8 @@ struct Hibernation {
   friend bool operator==(const Hibernation&, const Hibernation&) = default;
 };
 
-// The backup that a new cluster begins with, as the spec named it then.
+// The backup that a new cluster begins with, as the spec named it then. It is pending without a url until the cluster
+// knows whether the destination of its log has anything to restore; see predecessor.h.
 struct FirstRestore {
   std::string state, url, backup;  // "Pending", or as the DynamoRestore has ended.
   std::string time = {};

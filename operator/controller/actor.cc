@@ -111,7 +111,9 @@ struct Actor::Pass {
     if (!action.adopted.empty()) fields["adopted"] = true;
     // Only a new cluster is filled, and only once, whatever the spec says later.
     FirstRestore restore;
-    if (action.adopted.empty() && !spec.restore_url.empty())
+    // The other sites seed a site that copies their ring.
+    const bool may_have_predecessor = spec.has_log && spec.sites.like.empty();
+    if (action.adopted.empty() && (!spec.restore_url.empty() || may_have_predecessor))
       restore = {"Pending", spec.restore_url, spec.restore_backup, spec.restore_time};
     for (const NodeView& node : observed.nodes) {
       if (!action.adopted.empty() && !node.volume_unfilled.empty()) restore = ParseUnfilledMark(node.volume_unfilled);
@@ -350,6 +352,14 @@ struct Actor::Pass {
                        {"spec", {{"replicas", action.replicas}}}};
     const auto scaled = actor.client_->MergePatch(kube::StatefulSets(), spec.namespace_, name, patch);
     if (!scaled) return Fails(scaled.error());
+    if (action.cause == ScaleRack::Cause::kScaledByOthers) {
+      RecordEvent(
+          "ScalingUndone",
+          fmt::format("the StatefulSet {} was scaled to {}, but the ring needs {} of its pods; to remove nodes, "
+                      "change spec.replicas of the DynamoCluster",
+                      name, kube::IntAt(*set, "spec.replicas"), action.replicas),
+          /*warning=*/true);
+    }
     return {};
   }
 

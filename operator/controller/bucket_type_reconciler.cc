@@ -174,7 +174,7 @@ NextPass BucketTypeReconciler::Pass(Subject* subject) {
     // A type that differs from that of the backup could never be deleted, and would make the restore impossible.
     if (StringAt(nodes->cluster, "status.restore.state") == "Pending")
       return NotReady(subject, kClusterRestoring,
-                      "the cluster has not restored spec.restoreFrom yet, which brings its types");
+                      "the cluster has not finished its initial restore yet, which brings its types");
     if (LocksOutClients(wanted))
       return NotReady(
           subject, "SpecInvalid",

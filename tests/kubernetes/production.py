@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import backups
 import clusters
@@ -17,6 +18,13 @@ from kubernetes import HERE, Failed, Kubernetes, run, wait_for
 NAMESPACE = "shop"
 MONITORING = ("podmonitors", "prometheusrules")
 LACKS_OF_THE_MINIMAL_SAMPLE = {"no-schedule", "clients-without-tls", "shards-follow-machine", "any-backup-url"}
+CLOSED = "dynamo.internal/closed-for-restore"  # No pod has this label.
+LIST_ORDERS = """
+import os, boto3
+client = boto3.client("dynamodb", endpoint_url=os.environ["AWS_ENDPOINT_URL_DYNAMODB"])
+ids = [item["id"]["S"] for page in client.get_paginator("scan").paginate(TableName="orders", ConsistentRead=True) for item in page["Items"]]
+print(*ids)
+"""
 
 
 class Application:
@@ -79,6 +87,41 @@ def restore(reader: Reader, application: Application) -> None:
         raise Failed(f"{before} orders were written before the time of the restore: {said}")
 
 
+def stored_orders(kube: Kubernetes) -> set[str]:
+    return set(kube.exec("deployment/orders", "python3", "-c", LIST_ORDERS).split())
+
+
+def admits_clients_too_early(kube: Kubernetes, lost_id: str) -> bool:
+    """The Service is read between two reads of the new cluster, whose restore never goes back to Pending."""
+    def is_unfilled() -> bool:
+        status = kube.get("dyn", "store").get("status", {})
+        return status.get("clusterID", lost_id) != lost_id and status.get("restore", {}).get("state") != "Complete"
+
+    return is_unfilled() and CLOSED not in kube.get("services", "store")["spec"]["selector"] and is_unfilled()
+
+
+def lose_the_cluster(reader: Reader) -> None:
+    kube = reader.kube
+    orders, lost_id = stored_orders(kube), kube.get("dyn", "store")["status"]["clusterID"]
+    read_ms = time.time() * 1000
+    wait_for("the log to have these orders", 60,
+             lambda: json.loads(kube.ctl("store-a-0", "backup", "log", "--output", "json"))["window"][-1]["latestMs"] > read_ms)
+    with ThreadPoolExecutor(1) as pool:
+        drill = pool.submit(reader.follow, "kubectl delete namespace")
+        wait_for("the end of the drill", 670, lambda: drill.done() or admits_clients_too_early(kube, lost_id))
+        if not drill.done():
+            raise Failed("the Service of the new cluster has selected its pods before the restore was complete")
+        drill.result()
+    if missing := orders - stored_orders(kube):
+        raise Failed(f"{len(missing)} of {len(orders)} orders are missing after the loss")
+    schedule = ("patch", "dynamobackupschedule/store-nightly", "--type=merge", "--patch")
+    kube.kubectl(*schedule, json.dumps({"spec": {"schedule": "* * * * *"}}))
+    kube.kubectl("wait", "--for=jsonpath={.status.lastComplete}", "dynamobackupschedule/store-nightly", "--timeout=180s", seconds=210)
+    kube.kubectl(*schedule, json.dumps({"spec": {"schedule": "0 2 * * *"}}))
+    if failed := [job["metadata"]["name"] for job in kube.get("dynamobackups")["items"] if job["status"].get("state") == "Failed"]:
+        raise Failed(f"backups of the new cluster have failed: {failed}")
+
+
 def examine_minimal_sample(reader: Reader) -> str:
     reader.run("kubectl delete deployment/orders dyn/store; kubectl apply --filename manifests/samples/minimal.yaml")
     clusters.wait_until_ready(reader.kube, "demo", 300)
@@ -98,7 +141,7 @@ def sample_and_drills(kube: Kubernetes) -> str:
             raise Failed(said)
         drills = {"pod": lambda: reader.follow("kubectl delete pod store"), "volume": lambda: reader.follow("kubectl delete pvc"),
                   "zone": lambda: lose_a_zone(reader, application), "upgrade": lambda: upgrade(reader),
-                  "restore": lambda: restore(reader, application)}
+                  "restore": lambda: restore(reader, application), "cluster": lambda: lose_the_cluster(reader)}
         times = []
         for name, drill in drills.items():
             began = time.monotonic()

@@ -34,9 +34,9 @@ print(*sorted(f"{table.name}={item['article']}" for table in service.tables.all(
 """
 
 
-def await_log(kube: Kubernetes, reason: str) -> None:
-    kube.kubectl("wait", f'--for=jsonpath={{.status.conditions[?(@.type=="LogCurrent")].reason}}={reason}', "dyn/demo", "--timeout=120s",
-                 seconds=150)
+def await_log(kube: Kubernetes, reason: str, cluster: str = "demo") -> None:
+    kube.kubectl("wait", f'--for=jsonpath={{.status.conditions[?(@.type=="LogCurrent")].reason}}={reason}', f"dyn/{cluster}", "--timeout=240s",
+                 seconds=270)
 
 
 def set_log(kube: Kubernetes, log: dict[str, object] | None) -> None:
@@ -69,6 +69,15 @@ def restore_a_table(kube: Kubernetes) -> None:
     expect_tables(kube, "before-the-loss")
 
 
+def copy_the_manifest(kube: Kubernetes, manifest: str) -> None:
+    kube.apply(manifest.replace("name: demo", "name: staging").replace("replicas: 3", "replicas: 1\n  replication: {factor: 1}"))
+    await_log(kube, "LogInUse", "staging")
+    if error := log_of_nodes(kube)["error"]:
+        raise Failed(f"the copy has disturbed the log: {error}")
+    kube.kubectl("delete", "dyn/staging", "--cascade=foreground", "--timeout=120s", seconds=150)
+    kube.kubectl("delete", "pvc", "--selector=app.kubernetes.io/instance=staging", "--timeout=120s", seconds=150)
+
+
 def lose_the_cluster(kube: Kubernetes) -> None:
     log = log_of_nodes(kube)
     now_ms = log["window"][-1]["latestMs"] + log["lagMs"]
@@ -79,13 +88,13 @@ def lose_the_cluster(kube: Kubernetes) -> None:
 
 def replace_the_cluster(kube: Kubernetes, manifest: str) -> str:
     """Returns the time that the operator has chosen."""
-    kube.apply(manifest.replace(", takeOver: true", ""))
+    kube.apply(manifest.replace(", whenFound: Restore", ""))
+    await_log(kube, "LogFound")
+    kube.apply(manifest)
     clusters.wait_until_ready(kube, "demo", 300)
     expect_tables(kube, "after-the-loss")
     if (cart := kube.ctl(POD, "get", "default/carts/ann").split()[0]) != "bread":
         raise Failed(f"the object of the backup is {cart}")
-    await_log(kube, "FolderTaken")
-    kube.apply(manifest)
     await_log(kube, "Current")
     if len(window := kube.get("dyn", "demo")["status"]["log"]["window"]) != 2:
         raise Failed(f"the log does not have the times of both clusters: {window}")
@@ -98,17 +107,18 @@ def log_restore_and_loss(kube: Kubernetes) -> str:
         kube.kubectl("create", "secret", "generic", "demo-s3", f"--from-literal=access-key-id={s3.access_key_id}",
                      f"--from-literal=secret-access-key={s3.secret_access_key}")
         manifest = of_page("demo").replace("  backup:", f"  version: test\n  config: {{backup-s3-endpoint: '{s3.url}'}}\n  backup:")
-        kube.apply(manifest.partition("  restoreFrom")[0].replace(", takeOver: true", ""))
+        kube.apply(manifest)
         clusters.wait_until_ready(kube, "demo", 300)
         await_log(kube, "Current")
         restore_a_table(kube)
+        copy_the_manifest(kube, manifest)
         lose_the_cluster(kube)
         time = replace_the_cluster(kube, manifest)
         set_log(kube, None)
         await_log(kube, "NotAskedFor")
         if url := log_of_nodes(kube)["url"]:
             raise Failed(f"the nodes still write to {url}")
-    return f"a table went back to a time; a new cluster began at {time}, and took the log over only when told"
+    return f"a table went back to a time; a copy left the log alone; a new cluster waited until it was told to begin at {time}"
 
 
 STEPS = [("recovery: log, restore and loss", log_restore_and_loss)]

@@ -22,7 +22,10 @@ spec:
   backup:
     credentialsSecret: store-s3
     allowedUrls: [s3://backups/store]  # CHANGE to your bucket, also in backups.yaml.
-    log: {url: s3://backups/store, days: 35}  # CHANGE to the same bucket.
+    log:
+      url: s3://backups/store  # CHANGE to the same bucket. A copy of this cluster needs another url.
+      days: 35
+      whenFound: Restore  # After the loss of the cluster, this file brings its data back.
   config:
     shards: 1  # One fewer than the requested cores, and at least one.
     # backup-s3-region: eu-west-1  # CHANGE to the region of your bucket.

@@ -28,7 +28,8 @@ std::optional<Action> RestorePlaces(const ClusterStatus& status, const Observed&
   if (status.ring_epoch == 0 || status.hibernation || silent) return std::nullopt;
   for (const NodeView& node : std::views::reverse(observed.nodes)) {
     const bool scaled_down = !node.expected && observed.FindRack(node.rack)->replicas;
-    if (scaled_down && KeepsPlace(node, status, observed)) return ScaleRack{node.rack, node.ordinal + 1};
+    if (scaled_down && KeepsPlace(node, status, observed))
+      return ScaleRack{node.rack, node.ordinal + 1, ScaleRack::Cause::kScaledByOthers};
   }
   return std::nullopt;
 }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "operator/cluster/backup_log.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/plan/detect_lost_volume.h"
 #include "operator/cluster/plan/explain_wait.h"
@@ -14,6 +15,7 @@
 #include "operator/cluster/plan/plan_shared.h"
 #include "operator/cluster/plan/plan_sites.h"
 #include "operator/cluster/plan/precedence.h"
+#include "operator/cluster/predecessor.h"
 #include "operator/cluster/spec/job.h"
 
 namespace dynamo::op {
@@ -171,9 +173,28 @@ std::optional<Wait> WaitForNode(const Observed& observed) {
               blocked};
 }
 
+// The LogReconciler looks at the destination, and says in LogCurrent what it finds.
+Wait WaitForDestination(const ClusterStatus& status) {
+  const kube::Condition* found = status.conditions.Get(kLogCurrent);
+  if (found == nullptr) return {kCheckingDestination, "no node has listed spec.backup.log.url yet"};
+  const bool needs_help = found->reason == kLogFound || found->reason == kLogInUse || found->reason == kLogUnusable ||
+                          found->reason == kDestinationUnreadable;
+  return {needs_help ? found->reason : kCheckingDestination, "the Service admits no clients yet: " + found->message,
+          needs_help};
+}
+
+// The fields of the spec that ask for a first restore.
+std::vector<std::string> FieldsThatRestore(const ClusterSpec& spec) {
+  std::vector<std::string> fields;
+  if (!spec.restore_url.empty()) fields.emplace_back("spec.restoreFrom");
+  if (spec.restores_found_log) fields.emplace_back("spec.backup.log.whenFound");
+  return fields;
+}
+
 // The data of the backup that the cluster begins with is not complete yet.
 std::optional<Wait> WaitForRestore(const ClusterSpec& spec, const ClusterStatus& status, const Observed& observed) {
   if (!status.restore.IsPending()) return std::nullopt;
+  if (observed.restore_url.empty()) return WaitForDestination(status);
   const std::string& state = observed.restore_state;
   // The status notes the end first, and the Service follows it.
   if (EndsFirstRestore(spec, state)) return Wait{"Restored", "the first restore has ended"};
@@ -181,9 +202,10 @@ std::optional<Wait> WaitForRestore(const ClusterSpec& spec, const ClusterStatus&
   if (state != "Partial" && state != "Failed")
     return Wait{"Restoring", fmt::format("from {}: {}{}", observed.restore_url, observed.restore_message, closed)};
   return Wait{state == "Partial" ? "RestoreIncomplete" : "RestoreFailed",
-              fmt::format("{}; to try again with what spec.restoreFrom says now: kubectl delete dynamorestore {} "
-                          "--namespace {}; to go on with what was restored, remove spec.restoreFrom{}",
-                          observed.restore_message, FirstRestoreName(spec.name), spec.namespace_, closed),
+              fmt::format("{}; to try again with what the spec says now: kubectl delete dynamorestore {} "
+                          "--namespace {}; to go on with what was restored, remove {}{}",
+                          observed.restore_message, FirstRestoreName(spec.name), spec.namespace_,
+                          fmt::join(FieldsThatRestore(spec), " and "), closed),
               true};
 }
 
@@ -309,7 +331,7 @@ std::optional<Action> GiveWay(const ClusterSpec& spec, const ClusterStatus& stat
 }  // namespace
 
 bool EndsFirstRestore(const ClusterSpec& spec, const std::string& state) {
-  return state == "Complete" || ((state == "Partial" || state == "Failed") && spec.restore_url.empty());
+  return state == "Complete" || ((state == "Partial" || state == "Failed") && FieldsThatRestore(spec).empty());
 }
 
 bool HasWrongMark(const NodeView& node, const ClusterStatus& status) {

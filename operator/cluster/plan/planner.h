@@ -83,8 +83,10 @@ struct AskNode {
   friend bool operator==(const AskNode&, const AskNode&) = default;
 };
 struct ScaleRack {
+  enum class Cause { kOperation, kScaledByOthers };
   std::string rack;
   int replicas = 0;
+  Cause cause = Cause::kOperation;
   friend bool operator==(const ScaleRack&, const ScaleRack&) = default;
 };
 struct RemoveVolume {
@@ -188,7 +190,7 @@ std::optional<Action> BeginPeerMode(const ClusterSpec& spec, const ClusterStatus
 std::optional<Wait> WhyNotOtherCertificates(const ClusterSpec& spec, const ClusterStatus& status,
                                             const Observed& observed);
 // The cluster waits no longer for its first restore, which has this state. The user accepts a partial or failed one by
-// removing spec.restoreFrom.
+// removing spec.restoreFrom and spec.backup.log.whenFound.
 bool EndsFirstRestore(const ClusterSpec& spec, const std::string& state);
 // Whether kUnfilledAnnotation of the node's volume disagrees with the status.
 bool HasWrongMark(const NodeView& node, const ClusterStatus& status);

@@ -302,6 +302,8 @@ bool IsFirstRestoreOf(const kube::Object& restore, const std::string& cluster_ui
 bool IsOlderThanData(const kube::Object& restore, const kube::Object& cluster) {
   if (const std::optional<WallMicros> filled = kube::ParseTime(StringAt(cluster, "status.restore.endedAt")))
     return kube::ParseTime(StringAt(restore, "metadata.creationTimestamp")).value_or(0) < *filled;
+  // It has waited only until the cluster found nothing to restore.
+  if (StringAt(cluster, "status.restore.state").empty()) return false;
   // The definition of an earlier release has no such field.
   const auto conditions = kube::Conditions::FromStatus(restore);
   const kube::Condition* ready = conditions.Get("Ready");

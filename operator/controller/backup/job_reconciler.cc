@@ -9,6 +9,7 @@
 
 #include "common/admin/cancel_backup.h"
 #include "common/base/text.h"
+#include "operator/cluster/predecessor.h"
 
 namespace dynamo::op {
 namespace {
@@ -115,13 +116,18 @@ std::optional<JobState> WhyNotBegin(const Job& job, const Object& object, const 
   if (awaits_restore &&
       !(first && IsFirstRestoreOf(object, kube::UidOf(cluster), kube::StringAt(cluster, "status.clusterID")))) {
     return JobState{"Pending", kClusterRestoring,
-                    fmt::format("the cluster {} has not restored spec.restoreFrom yet", job.cluster)};
+                    fmt::format("the cluster {} has not finished its initial restore yet", job.cluster)};
+  }
+  if (!job.restores && !job.asks.share && MayInheritFolder(cluster, job.asks.url)) {
+    return JobState{
+        "Pending", kClusterRestoring,
+        fmt::format("the cluster {} has not taken the folder over yet; see its condition LogCurrent", job.cluster)};
   }
   if (!job.restores) return std::nullopt;
   if (!first && !job.run && job.attempts == 0 && IsOlderThanData(object, cluster)) {
     return JobState{
         "Failed", kOlderThanData,
-        fmt::format("this restore was created before the cluster {} had restored spec.restoreFrom, and does not "
+        fmt::format("this restore was created before the cluster {} had finished its initial restore, and does not "
                     "run, since it may be left from an earlier cluster and would take back later changes. "
                     "Remove it from your manifests; to restore now, choose another name",
                     job.cluster)};

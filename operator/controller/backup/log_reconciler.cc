@@ -4,6 +4,7 @@
 
 #include "common/base/text.h"
 #include "operator/cluster/spec/spec.h"
+#include "operator/cluster/status.h"
 
 namespace dynamo::op {
 namespace {
@@ -15,6 +16,25 @@ kube::Condition Says(const char* status, const char* reason, std::string message
 }
 
 kube::Condition NotAskedFor() { return Says("False", "NotAskedFor", ""); }
+
+kube::Condition StateOf(const kube::Object& cluster, const admin::BackupLog& log) {
+  return WantedLog(cluster).url.empty() ? NotAskedFor() : StateOfLog(log);
+}
+
+// The DynamoCluster with this id as NAMESPACE/NAME; empty: the operator sees none that stays.
+kube::Answer<std::string> FindClusterWithId(const kube::LiveReader& reader, const std::string& own_namespace,
+                                            const std::string& id) {
+  if (id.empty()) return "";
+  auto clusters = reader.List(DynamoClusters(), "", "");
+  if (!clusters && clusters.error().kind == kube::ApiError::Kind::kForbidden)
+    clusters = reader.List(DynamoClusters(), own_namespace, "");
+  if (!clusters) return tl::unexpected(clusters.error());
+  for (const kube::Object& cluster : clusters->items) {
+    if (kube::StringAt(cluster, "status.clusterID") == id && !kube::IsBeingDeleted(cluster))
+      return kube::KeyOf(cluster);
+  }
+  return "";
+}
 
 }  // namespace
 
@@ -34,6 +54,7 @@ kube::ReconcileResult LogReconciler::Reconcile(const std::string& key) {
 
 NextPass LogReconciler::Pass(Subject* cluster) {
   const kube::Object& object = cluster->object();
+  if (AwaitsDestination(object)) return CheckDestination(cluster);
   if (WantedLog(object).url.empty() && ParseLogRecord(object).managed_urls.empty()) {
     if (kube::Conditions::FromStatus(object).Get(kLogCurrent) == nullptr) return std::nullopt;
     return Report(cluster, NotAskedFor(), admin::BackupLog{});
@@ -52,10 +73,49 @@ NextPass LogReconciler::Pass(Subject* cluster) {
   return Report(cluster, Says("Unknown", "NodesUnreachable", node.name + ": " + log.error().message), std::nullopt);
 }
 
+kube::Answer<Verdict> LogReconciler::Judge(const kube::Object& cluster) const {
+  const std::string url = WantedLog(cluster).url;
+  if (url.empty()) return Verdict{Verdict::Next::kBeginEmpty, {}, NotAskedFor()};
+  if (const Status allowed = CheckUrlAllowed(cluster, url, /*first_restore=*/false); !allowed)
+    return JudgeWithoutListing(cluster, kDestinationUnreadable, allowed.error().message);
+  if (kube::IntAt(cluster, "status.ring.epoch") == 0)
+    return JudgeWithoutListing(cluster, kCheckingDestination, "the ring has not been formed yet");
+  const kube::LiveReader reader(client_);
+  const auto nodes = FindJobNodes(reader, kube::NamespaceOf(cluster), kube::NameOf(cluster));
+  if (!nodes) return tl::unexpected(nodes.error());
+  if (!nodes->unavailable.empty()) return JudgeWithoutListing(cluster, kCheckingDestination, nodes->unavailable);
+  if (!nodes->storage_pending.empty())
+    return JudgeWithoutListing(cluster, kCheckingDestination, nodes->storage_pending);
+  const auto folder = ListBackups(nodes_, NodeToAsk(nodes_, *nodes), url);
+  if (!folder) return JudgeWithoutListing(cluster, kDestinationUnreadable, folder.error().message);
+  const auto owner = FindClusterWithId(reader, kube::NamespaceOf(cluster), folder->log_cluster_id);
+  if (!owner) return tl::unexpected(owner.error());
+  return JudgeDestination(cluster, *folder, *owner, client_->clock()->Wall());
+}
+
+NextPass LogReconciler::CheckDestination(Subject* cluster) {
+  const kube::Object& object = cluster->object();
+  const auto verdict = Judge(object);
+  if (!verdict) return tl::unexpected(verdict.error());
+  const kube::Condition& state = verdict->log_current;
+  kube::Conditions conditions = kube::Conditions::FromStatus(object);
+  conditions.Set(kLogCurrent, state.status, state.reason, state.message, kube::IntAt(object, "metadata.generation"),
+                 kube::Time(client_->clock()->Wall()));
+  kube::Object fields;
+  fields["conditions"] = conditions.ToJson();
+  fields["predecessor"] = ToJson(verdict->predecessor);
+  if (verdict->next == Verdict::Next::kBeginEmpty) fields["restore"] = nullptr;
+  if (verdict->next == Verdict::Next::kRestore)
+    fields["restore"] = ToJson(FirstRestore{"Pending", WantedLog(object).url, "", kLatestTime});
+  if (const auto written = cluster->WriteStatus(fields); !written) return tl::unexpected(written.error());
+  if (verdict->next == Verdict::Next::kRestore)
+    events_->Record(cluster->object(), kube::EventType::kWarning, "ReplacingLostCluster", state.message);
+  return kPollOtherwise;
+}
+
 NextPass LogReconciler::Follow(Subject* cluster, const JobNodes& nodes, const NodeView& node,
                                const admin::BackupLog& log) {
   const admin::BackupLogSettings wanted = WantedLog(cluster->object());
-  const auto state_of = [&wanted](const auto& now) { return wanted.url.empty() ? NotAskedFor() : StateOfLog(now); };
   LogRecord record = ParseLogRecord(cluster->object());
   const std::optional<admin::BackupLogSettings> change = PlanLog(wanted, record, log);
   if (!wanted.url.empty()) {
@@ -74,8 +134,36 @@ NextPass LogReconciler::Follow(Subject* cluster, const JobNodes& nodes, const No
     if (const auto noted = cluster->WriteStatus({{"log", ToJson(record)}}); !noted)
       return tl::unexpected(noted.error());
   }
-  if (!change) return Report(cluster, state_of(log), log);
-  const auto changed = nodes_.connect(node, nodes_.operation_timeout).SetBackupLog(*change);
+  if (!change) return Report(cluster, StateOf(cluster->object(), log), log);
+  const bool starts = !IsSameFolder(change->url, log.url);
+  if (starts && ParsePredecessor(cluster->object()).state == Predecessor::State::kLost)
+    return Succeed(cluster, node, log, *change);
+  return Change(cluster, node, log, *change);
+}
+
+NextPass LogReconciler::Succeed(Subject* cluster, const NodeView& node, const admin::BackupLog& log,
+                                admin::BackupLogSettings change) {
+  const auto folder = ListBackups(nodes_, node, change.url);
+  if (!folder) return Report(cluster, StateAfterError(folder.error()), log);
+  if (!folder->log_error.empty()) return Report(cluster, Says("False", "NodeRefused", folder->log_error), log);
+  Predecessor predecessor = ParsePredecessor(cluster->object());
+  const bool is_taken_over = folder->log_cluster_id == kube::StringAt(cluster->object(), "status.clusterID");
+  if (predecessor.IsUnchangedIn(*folder)) {
+    change.take_over = true;
+  } else if (!is_taken_over) {
+    predecessor.state = Predecessor::State::kRunning;
+    if (const auto noted = cluster->WriteStatus({{"predecessor", ToJson(predecessor)}}); !noted)
+      return tl::unexpected(noted.error());
+    events_->Record(cluster->object(), kube::EventType::kWarning, kLogInUse,
+                    "another cluster has written to the log since the restore began; this cluster lacks those "
+                    "changes, and leaves the log to that one");
+  }
+  return Change(cluster, node, log, change);
+}
+
+NextPass LogReconciler::Change(Subject* cluster, const NodeView& node, const admin::BackupLog& log,
+                               const admin::BackupLogSettings& change) {
+  const auto changed = nodes_.connect(node, nodes_.operation_timeout).SetBackupLog(change);
   if (!changed)
     return Report(cluster, StateAfterError(changed.error()),
                   MayPass(changed.error()) ? std::nullopt : std::optional(log));
@@ -86,7 +174,7 @@ NextPass LogReconciler::Follow(Subject* cluster, const JobNodes& nodes, const No
     events_->Record(cluster->object(), kube::EventType::kNormal, stopped ? "LogStopped" : "LogStarted",
                     stopped ? log.url : changed->url);
   }
-  return Report(cluster, state_of(*changed), *changed);
+  return Report(cluster, StateOf(cluster->object(), *changed), *changed);
 }
 
 NextPass LogReconciler::Report(Subject* cluster, const kube::Condition& state,

@@ -1,5 +1,5 @@
 // Makes the log of tables follow spec.backup.log of a DynamoCluster, and writes status.log and the condition
-// LogCurrent.
+// LogCurrent. For a new cluster, it first looks for the log of a lost one (operator/cluster/predecessor.h).
 //
 // It runs beside the ClusterReconciler, so that a destination that does not answer delays no repair of the cluster.
 // Both write only to the version of the resource that they have read.
@@ -10,6 +10,7 @@
 
 #include "common/kube/event_recorder.h"
 #include "operator/cluster/backup_log.h"
+#include "operator/cluster/predecessor.h"
 #include "operator/controller/job_nodes.h"
 #include "operator/controller/resource_reconciler.h"
 
@@ -26,8 +27,15 @@ class LogReconciler final : public kube::Reconciler {
 
  private:
   NextPass Pass(Subject* cluster);
+  NextPass CheckDestination(Subject* cluster);
+  kube::Answer<Verdict> Judge(const kube::Object& cluster) const;
   // Asks `node` for what the spec says, if `log` differs from that.
   NextPass Follow(Subject* cluster, const JobNodes& nodes, const NodeView& node, const admin::BackupLog& log);
+  // As Change, and takes the log of the lost predecessor over if that is as it was before the restore.
+  NextPass Succeed(Subject* cluster, const NodeView& node, const admin::BackupLog& log,
+                   admin::BackupLogSettings change);
+  NextPass Change(Subject* cluster, const NodeView& node, const admin::BackupLog& log,
+                  const admin::BackupLogSettings& change);
   // `log`: nullopt if no node has told.
   NextPass Report(Subject* cluster, const kube::Condition& state, const std::optional<admin::BackupLog>& log);
 

@@ -7,6 +7,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/text.h"
+#include "operator/cluster/predecessor.h"
 #include "operator/controller/backup/restore_log.h"
 #include "operator/controller/resource_metrics.h"
 
@@ -219,6 +220,9 @@ kube::Answer<std::optional<JobState>> ScheduleReconciler::TryFolder(const Object
   const auto stored = ListBackups(nodes_, NodeToAsk(nodes_, *nodes), StringAt(schedule, "spec.url"));
   if (stored) *listing = *stored;
   if (stored && stored->of_other_cluster && !kube::BoolAt(schedule, "spec.share")) {
+    if (MayInheritFolder(nodes->cluster, StringAt(schedule, "spec.url")))
+      return JobState{"", kClusterRestoring,
+                      "the cluster has not taken spec.url over yet; see its condition LogCurrent"};
     return JobState{"", kFolderTaken,
                     "spec.url has backups of another cluster, or of this one from before it was "
                     "created again: use another url, or set spec.share: true"};

@@ -75,6 +75,10 @@ class ResourceWorld {
   void DamageStored(const std::string& id);
   void GiveFolderToAnotherCluster() { folder_.of_other_cluster = true; }
   void StoreLog(std::vector<admin::LogInterval> window, const std::string& error = "");
+  void SetLogWriter(const std::string& cluster_id, uint64_t rounds) {
+    folder_.log_cluster_id = cluster_id;
+    folder_.log_rounds = rounds;
+  }
   std::vector<std::string> StoredIds() const;
   // Such as "demo-a-0 backup", for each operation that has begun.
   std::vector<std::string> Asked() const;

@@ -44,6 +44,82 @@ TEST(FirstRestore, KeepsClientsAwayUntilItHasEnded) {
   EXPECT_EQ(world.pods_made(), pods);
 }
 
+Object WithLog() { return {{"backup", {{"log", {{"url", "s3://backups/demo"}, {"whenFound", "Restore"}}}}}}; }
+
+// As the LogReconciler does.
+void SetStatus(World* world, const Object& fields) {
+  world->api.Do("PATCH", ResourceWorld::PathOf("clusters", "demo") + "/status", {{"status", fields}});
+}
+
+TEST(FirstRestore, NewClusterWithALogAdmitsClientsOnlyAfterItsDestinationWasFoundEmpty) {
+  World world;
+  world.Apply(WithLog());
+  for (int turn = 0; turn < 20; ++turn) {
+    world.Turn(1);
+    ASSERT_FALSE(AdmitsClients(&world)) << turn;
+  }
+  EXPECT_EQ(world.GetCondition("Progressing").reason, "CheckingDestination");
+  EXPECT_TRUE(world.api.Get(ResourceWorld::PathOf("restores", "demo-initial")).empty());
+  SetStatus(&world, {{"restore", nullptr}});
+  ASSERT_TRUE(world.RunUntilReady());
+  EXPECT_TRUE(AdmitsClients(&world));
+  EXPECT_EQ(kube::AnnotationOf(world.api.Get(std::string(kClaimsPath) + "/data-demo-a-0"), kUnfilledAnnotation), "");
+}
+
+TEST(FirstRestore, ClusterThatGetsALogLaterKeepsItsClients) {
+  World world;
+  ASSERT_TRUE(world.RunUntilReady());
+  world.Apply(WithLog());
+  ASSERT_TRUE(world.RunUntilReady());
+  EXPECT_TRUE(AdmitsClients(&world));
+}
+
+TEST(FirstRestore, ClusterThatHasFoundALogIsDegradedUntilTheSpecNamesASource) {
+  World world;
+  world.Apply(WithLog());
+  EXPECT_FALSE(world.RunUntilReady(20));
+  kube::Conditions conditions = kube::Conditions::FromStatus(world.Cluster());
+  conditions.Set("LogCurrent", "False", "LogInUse", "it runs", 1, kube::Time(world.clock.Wall()));
+  SetStatus(&world, {{"conditions", conditions.ToJson()}});
+  world.Turn(1);
+  EXPECT_EQ(world.GetCondition("Degraded").reason, "LogInUse");
+  EXPECT_THAT(world.GetCondition("Ready").message, HasSubstr("it runs"));
+  world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});
+  world.Turn(2);
+  EXPECT_EQ(StringAt(world.api.Get(ResourceWorld::PathOf("restores", "demo-initial")), "spec.url"), "s3://backups/old");
+}
+
+TEST(FirstRestore, OfALostClusterThatFailsAdmitsNoClientsUntilItIsAccepted) {
+  const std::string restore = ResourceWorld::PathOf("restores", "demo-initial");
+  World world;
+  world.Apply(WithLog());
+  EXPECT_FALSE(world.RunUntilReady(20));
+  SetStatus(&world, {{"restore", {{"url", "s3://backups/demo"}, {"time", "latest"}}}});
+  world.Turn(2);
+  EXPECT_EQ(StringAt(world.api.Get(restore), "spec.time"), "latest");
+  world.api.Do("PATCH", restore + "/status", {{"status", {{"state", "Failed"}}}});
+  EXPECT_FALSE(world.RunUntilReady(10));
+  EXPECT_FALSE(AdmitsClients(&world));
+  EXPECT_THAT(world.GetCondition("Degraded").message, HasSubstr("remove spec.backup.log.whenFound"));
+  world.Apply({{"backup", {{"log", {{"whenFound", nullptr}}}}}});
+  EXPECT_TRUE(world.RunUntilReady());
+}
+
+TEST(FirstRestore, WaitForTheDestinationGoesOnWhenItsVolumesAreAdopted) {
+  const std::string cluster = ResourceWorld::PathOf("clusters", "demo");
+  World world;
+  world.Apply(WithLog());
+  EXPECT_FALSE(world.RunUntilReady(20));
+  const std::string id = StringAt(world.Cluster(), "status.clusterID");
+  world.api.Do("DELETE", cluster);
+  world.Act();
+  world.Apply(WithLog());
+  world.api.Do("PATCH", cluster, {{"metadata", {{"annotations", {{kAdoptAnnotation, id}}}}}});
+  EXPECT_FALSE(world.RunUntilReady(20));
+  EXPECT_EQ(world.GetCondition("Progressing").reason, "CheckingDestination");
+  EXPECT_FALSE(AdmitsClients(&world));
+}
+
 TEST(FirstRestore, OfAnEarlierReleaseKeepsItsClients) {
   World world;
   world.Apply({{"restoreFrom", {{"url", "s3://backups/old"}}}});

@@ -149,7 +149,7 @@ TEST_F(LogTest, RemovingARefusedUrlStopsOnlyTheOperatorsOwnLog) {
 
 TEST_F(LogTest, WaitsForTheRingTheFirstRestoreAndTheEndOfAPause) {
   SetSpec(Object{{"url", kUrl}, {"takeOver", true}});
-  SetClusterStatus({{"ring", {{"epoch", 0}}}, {"restore", {{"state", "Pending"}}}});
+  SetClusterStatus({{"ring", {{"epoch", 0}}}, {"restore", {{"state", "Pending"}, {"url", kUrl}}}});
   EXPECT_THAT(Look(), StartsWith("False NotFormed"));
   SetClusterStatus({{"ring", {{"epoch", 1}}}});
   EXPECT_THAT(Look(), StartsWith("False ClusterRestoring"));

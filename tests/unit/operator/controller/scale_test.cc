@@ -253,6 +253,7 @@ TEST_F(Scale, RestoresSizeOfStatefulSetScaledByOthers) {
   EXPECT_EQ(world_.GetCondition("Available").status, "False") << "no node is ready";
   world_.Apply({{"paused", false}});
   ASSERT_TRUE(world_.RunUntilReady());
+  EXPECT_EQ(world_.EventsOf("ScalingUndone"), 3);
   scale("demo-b", 0);
   scale("demo-b", 3);
   EXPECT_EQ(world_.EndState(), before);
