@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "node/adapter/rocksdb/compaction_rest.h"
+#include "node/adapter/rocksdb/compaction/compaction_rest.h"
 #include "node/descriptors.h"
 
 namespace dynamo {

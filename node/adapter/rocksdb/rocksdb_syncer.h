@@ -15,9 +15,9 @@
 
 #include "common/base/metrics.h"
 #include "common/base/time.h"
+#include "node/adapter/rocksdb/compaction/scarce_space.h"
 #include "node/adapter/rocksdb/rocksdb_health.h"
 #include "node/adapter/rocksdb/rocksdb_log_watch.h"
-#include "node/adapter/rocksdb/rocksdb_scarce_space.h"
 #include "node/adapter/rocksdb/stall_watch.h"
 #include "node/env/storage.h"
 

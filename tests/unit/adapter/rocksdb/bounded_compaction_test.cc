@@ -1,4 +1,4 @@
-#include "node/adapter/rocksdb/bounded_compaction.h"
+#include "node/adapter/rocksdb/compaction/bounded_compaction.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -108,8 +108,9 @@ TEST_F(BoundedCompactionTest, RewritesOnlyTheTablesThatHaveChangedKeys) {
 TEST_F(BoundedCompactionTest, BeginsNoStepThatDoesNotFit) {
   for (int key = 0; key < kKeys; key += 40) Delete(key);
   ASSERT_TRUE(db_->Flush({}).ok());
+  const uint64_t of_last_level = Files().levels.back().size;
   EXPECT_TRUE(Compact({kTableBytes / 2, kTableBytes / 2}).IsCompactionTooLarge());
-  EXPECT_LE(largest_->written_bytes(), kTableBytes / 2);
+  EXPECT_EQ(Files().levels.back().size, of_last_level);
   EXPECT_TRUE(HasExpectedValues());
 }
 

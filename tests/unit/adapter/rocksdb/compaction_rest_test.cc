@@ -1,4 +1,4 @@
-#include "node/adapter/rocksdb/compaction_rest.h"
+#include "node/adapter/rocksdb/compaction/compaction_rest.h"
 
 #include <gtest/gtest.h>
 

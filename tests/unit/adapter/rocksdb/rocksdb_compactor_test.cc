@@ -1,4 +1,4 @@
-#include "node/adapter/rocksdb/rocksdb_compactor.h"
+#include "node/adapter/rocksdb/compaction/rocksdb_compactor.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "node/adapter/rocksdb/bounded_compaction.h"
+#include "node/adapter/rocksdb/compaction/bounded_compaction.h"
 
 #include <algorithm>
 #include <string_view>

@@ -19,8 +19,8 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/base/time.h"
+#include "node/adapter/rocksdb/compaction/scarce_space.h"
 #include "node/adapter/rocksdb/rocksdb_health.h"
-#include "node/adapter/rocksdb/rocksdb_scarce_space.h"
 
 namespace dynamo {
 

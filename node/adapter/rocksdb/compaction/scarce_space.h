@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "common/base/log.h"
-#include "node/adapter/rocksdb/bounded_compaction.h"
+#include "node/adapter/rocksdb/compaction/bounded_compaction.h"
 #include "node/adapter/rocksdb/rocksdb_health.h"
 
 namespace dynamo {

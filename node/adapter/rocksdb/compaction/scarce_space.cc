@@ -1,4 +1,4 @@
-#include "node/adapter/rocksdb/rocksdb_scarce_space.h"
+#include "node/adapter/rocksdb/compaction/scarce_space.h"
 
 #include <algorithm>
 #include <string>
