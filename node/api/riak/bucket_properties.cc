@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "node/api/riak/riak_values.h"
+#include "node/core/topology/topology.h"
 
 namespace dynamo {
 namespace {
