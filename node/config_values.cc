@@ -33,9 +33,13 @@ Status AssignNumber(const Setting& setting, const Given& given, T* out) {
   if constexpr (!kDuration) most = std::min<uint64_t>(most, std::numeric_limits<T>::max());
   const auto value = ParseNumberWithUnit(given.values.front());
   if (!value || *value < setting.least || *value > most) {
-    const char* units = TypeName(setting) == "BYTES" ? ", optionally with a unit: Ki, Mi, Gi, KiB, MiB or GiB" : "";
-    return Fail(Errc::kInvalidArgument, fmt::format("{}: \"{}\" must be a number between {} and {}{}", given.where,
-                                                    given.values.front(), setting.least, most, units));
+    const bool is_size = TypeName(setting) == "BYTES";
+    std::string text = fmt::format("{}: \"{}\" must be a number between {} and {}", given.where, given.values.front(),
+                                   setting.least, most);
+    if (is_size) text += ", optionally with a unit: Ki, Mi, Gi, KiB, MiB or GiB";
+    if (given.values.front().contains('.'))
+      text += is_size ? "; it cannot have a fraction, so write 1536Mi for 1.5Gi" : "; it cannot have a fraction";
+    return Fail(Errc::kInvalidArgument, std::move(text));
   }
   if constexpr (kDuration) {
     *out = std::chrono::milliseconds(*value);

@@ -36,6 +36,7 @@ Result<GivenSettings> ReadSettings(const YAML::Node& root, const std::string& fi
   if (!root.IsMap()) return Fail(YamlErrorAt(file, root.Mark(), "expected lines of the form \"name: value\""));
   for (const auto& entry : root) {
     if (!entry.first.IsScalar()) return Fail(YamlErrorAt(file, entry.first.Mark(), "expected the name of a setting"));
+    if (Status plain = CheckIsNoMergeKey(entry.first, file); !plain) return Fail(std::move(plain.error()));
     const std::string& name = entry.first.Scalar();
     if (FindSetting(name) == nullptr) {
       return Fail(YamlErrorAt(file, entry.first.Mark(),

@@ -77,6 +77,7 @@ class Reader {
     std::set<std::string> seen;
     for (const auto& entry : node) {
       if (!entry.first.IsScalar()) return Wrong(entry.first, fmt::format("{}: expected the name of a field", of));
+      if (Status plain = CheckIsNoMergeKey(entry.first, file_); !plain) return plain;
       const std::string& name = entry.first.Scalar();
       if (std::ranges::find(fields, name) == fields.end()) {
         // Beside a password, a typing error makes the password a field. The operator shows these errors in conditions.

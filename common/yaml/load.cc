@@ -4,6 +4,7 @@
 #include <yaml-cpp/eventhandler.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <sstream>
 #include <utility>
@@ -91,6 +92,13 @@ std::string HintAtTabs(std::string_view text) {
   return "";
 }
 
+bool IsAboutAlias(std::string_view error) {
+  namespace text = YAML::ErrorMsg;
+  return std::ranges::any_of(std::array{text::ALIAS_NOT_FOUND, text::ANCHOR_NOT_FOUND, text::CHAR_IN_ALIAS,
+                                        text::CHAR_IN_ANCHOR, text::UNKNOWN_ANCHOR},
+                             [error](const char* known) { return error.starts_with(known); });
+}
+
 // Records where the latest document began. Throws YAML::ParserException as soon as a limit is exceeded.
 class DocumentOutline : public YAML::EventHandler {
  public:
@@ -156,6 +164,12 @@ Error YamlErrorAt(const std::string& file, const YAML::Mark& mark, const std::st
   return {Errc::kInvalidArgument, fmt::format("{}:{}: {}", file, std::max(mark.line, 0) + 1, what)};
 }
 
+Status CheckIsNoMergeKey(const YAML::Node& key, const std::string& file) {
+  if (!key.IsScalar() || key.Scalar() != "<<") return {};
+  return Fail(YamlErrorAt(file, key.Mark(),
+                          "the merge key << is not supported; repeat the fields, whose values may be aliases"));
+}
+
 Result<YAML::Node> LoadYaml(std::string_view bytes, const std::string& file) {
   auto text = DecodeText(bytes, file);
   if (!text) return Fail(text.error());
@@ -175,6 +189,11 @@ Result<YAML::Node> LoadYaml(std::string_view bytes, const std::string& file) {
                               "a name or value begins with a character that YAML reserves, such as ` or @; remove it, "
                               "or put the text in quotes" +
                                   HintAtTabs(*text)));
+    }
+    if (IsAboutAlias(error.msg)) {
+      return Fail(YamlErrorAt(file, error.mark,
+                              "a value begins with * or &, but is no alias of an earlier anchor and no anchor; put the "
+                              "text in quotes, as in \"*\""));
     }
     // After a colon the parser quotes the file, which may be a part of a password.
     return Fail(YamlErrorAt(file, error.mark, error.msg.substr(0, error.msg.find(": ")) + HintAtTabs(*text)));

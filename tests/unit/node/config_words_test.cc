@@ -139,6 +139,16 @@ TEST(ConfigWords, AcceptsKubernetesUnits) {
   }
 }
 
+TEST(ConfigWords, NamesTheCauseForYamlThatOtherToolsTake) {
+  for (const auto& [text, cause] : {std::pair("memory-budget-bytes: 1.5Gi", "cannot have a fraction, so write 1536Mi"),
+                                    {"shards: 1.0", "cannot have a fraction"},
+                                    {"dynamodb-allowed-origins: *\n", "put the text in quotes"},
+                                    {"allowed-hosts: *.example.org\n", "put the text in quotes"},
+                                    {"<<: {shards: 1}", "the merge key << is not supported"}}) {
+    EXPECT_THAT(FakeInvocation().File(text).ErrorText(), HasSubstr(cause));
+  }
+}
+
 TEST(ConfigWords, AcceptsOtherSeparatorsBetweenSeeds) {
   for (const char* seeds : {"a:1, b:2", "a:1;b:2", "a:1 b:2", "a:1\nb:2\n", "\"a:1,b:2\""}) {
     EXPECT_THAT(FakeInvocation().With({"--seeds", seeds}).Config().seeds, ElementsAre("a:1", "b:2")) << seeds;

@@ -139,6 +139,8 @@ TEST(Users, ErrorsNameTheLineAndField) {
            std::tuple(user + "  - permissions: [riak_kv.get]\n    on: all\n", 5, "on: expected any"),
            std::tuple(user + "  - permissions: [riak_kv.get]\n    on: {bucket: b}\n", 6, "type: expected a string"),
            std::tuple(user + "  - permissions: [riak_kv.get]\n    on: {type: t, key: k}\n", 6, "unknown field \"key\""),
+           std::tuple(std::string("users:\n- &a {name: a, password: p}\n- <<: *a\n  name: b\n"), 3, "merge key <<"),
+           std::tuple(std::string("users:\n- name: a\n  password: *p\n"), 3, "put the text in quotes"),
            std::tuple(std::string("users: [\n"), 1, "end of sequence"),
        }) {
     const std::string error = ErrorOf(text);
