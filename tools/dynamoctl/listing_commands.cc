@@ -79,12 +79,25 @@ Status PrintNames(const Settings& settings, const char* what, Result<NameList> n
   return StatusOfListing(names->perhaps_in_part());
 }
 
+// For a bucket without keys. Other commands take TYPE/BUCKET/KEY, so people try TYPE/BUCKET.
+Status CheckIsNoTypeAndBucket(const Settings& settings, const ListingArguments& arguments) {
+  const size_t slash = arguments.bucket.find('/');
+  if (arguments.type != "default" || slash == 0 || slash == std::string::npos) return {};
+  const std::string type = arguments.bucket.substr(0, slash);
+  if (!ObjectClient(settings.http).GetProperties(type, "")) return {};
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("the type default has no bucket {}; for a bucket of the type {}, write: --type {} {}",
+                          LineText(arguments.bucket), LineText(type), LineText(type),
+                          LineText(arguments.bucket.substr(slash + 1))));
+}
+
 Status PrintKeys(const Settings& settings, const ListingArguments& arguments) {
   if (arguments.bucket.empty()) return Fail(Errc::kInvalidArgument, "the name of the bucket is empty");
   const auto bucket = BucketToList(settings, arguments);
   if (!bucket) return Fail(bucket.error());
   auto keys = ListWithProgress(settings, arguments.type, *bucket);
   if (keys && keys->size() == 0 && !keys->perhaps_in_part()) {
+    if (Status meant = CheckIsNoTypeAndBucket(settings, arguments); !meant) return meant;
     *settings.err << fmt::format(
         "The bucket {} of the type {} has no keys; use --type to select another bucket type.\n",
         LineText(arguments.bucket), LineText(arguments.type));
@@ -125,6 +138,7 @@ Status PrintCount(const Settings& settings, const ListingArguments& arguments) {
   if (!bucket) return Fail(bucket.error());
   const auto count = CountKeys(settings, arguments.type, arguments.bucket);
   if (!count) return Fail(count.error());
+  if (Status meant = count->keys == 0 ? CheckIsNoTypeAndBucket(settings, arguments) : Status(); !meant) return meant;
   *settings.out << (settings.json() ? fmt::format("{{\"keys\":{}}}\n", count->keys) : fmt::format("{}\n", count->keys));
   return StatusOfListing(count->perhaps_in_part);
 }

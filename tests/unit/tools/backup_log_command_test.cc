@@ -112,7 +112,7 @@ TEST_F(BackupLogCommandTest, ListAndCreateShowTheTimesOfTables) {
 TEST_F(BackupLogCommandTest, RestoresUnderTypesThatEarlierReleasesRefuse) {
   EXPECT_EQ(Restore({"--at", "7", "--table", "orders", "--as", "copy"}).out,
             "Restoring table orders as of 1970-01-01T00:00:07.000Z. Existing tables are not changed.\n"
-            "tables as of 1970-01-01T00:00:07.000Z: 2 objects, 10 B restored\n");
+            "tables as of 1970-01-01T00:00:07.000Z: 2 objects (items and table definitions), 10 B restored\n");
   Restore({"--pin", "01-ab"});
   Restore({"--without-tables"});
   const auto of_log = AllOf(HasSubstr(R"("type":"restore-tables")"), HasSubstr(R"("backup":"")"));

@@ -81,13 +81,15 @@ class FakeStore {
       topology += R"("members":[{"id":")" + node_id + R"("}]})";
       return response.set_content(topology, "application/json");
     }
-    std::string path = request.path.starts_with("/types/") ? request.path.substr(7) : "default" + request.path;
+    const std::string encoded = request.target.substr(0, request.target.find('?'));
+    std::string path = encoded.starts_with("/types/") ? encoded.substr(7) : "default" + encoded;
     std::vector<std::string> parts;  // Type, "buckets", bucket, "keys", key.
     while (parts.size() < 4 && path.find('/') != std::string::npos) {
       parts.push_back(path.substr(0, path.find('/')));
       path.erase(0, path.find('/') + 1);
     }
     parts.push_back(path);
+    for (std::string& part : parts) part = PercentDecode(part, /*plus_is_space=*/false);
     if (missing_types.contains(parts[0])) {
       response.status = 404;
       return response.set_content("Unknown bucket type: " + parts[0] + "\n", "text/plain");

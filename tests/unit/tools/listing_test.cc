@@ -134,6 +134,19 @@ TEST_F(ListingCommandsTest, CountsABucketOrAll) {
             "\n");
 }
 
+TEST_F(ListingCommandsTest, DoesNotTakeATypeAndABucketForAnEmptyBucket) {
+  for (const char* command : {"count", "keys"}) {
+    const Outcome outcome = Run({command, "siblings/carts"});
+    EXPECT_EQ(outcome.code, 2) << command;
+    EXPECT_EQ(outcome.out, "");
+    EXPECT_THAT(outcome.err, HasSubstr("--type siblings carts"));
+  }
+  store_.missing_types.insert("logs");
+  EXPECT_EQ(Run({"count", "logs/2027"}).out, "0\n");
+  store_.objects[{"default", "siblings/carts", "one"}] = {FakeStore::Sibling()};
+  EXPECT_EQ(Run({"count", "siblings/carts"}).out, "1\n");
+}
+
 TEST_F(ListingCommandsTest, AlignsColumnsByCharacters) {
   store_.objects[{"default", "köln 1", "one"}] = {FakeStore::Sibling()};
   EXPECT_EQ(Run({"count"}).out, "BUCKET  KEYS\ncarts   1\nköln 1  1\n");

@@ -86,16 +86,23 @@ std::string NamesText(const admin::BackupOperation& operation) {
   return names;
 }
 
+// The definition of a table is an object too, so a table with one item has two.
+std::string ObjectsText(const admin::Backup& job, const admin::BackupOperation& operation) {
+  const bool of_tables = job.type == "restore" && (operation.reads_log() || operation.bucket_type == "tables");
+  return fmt::format("{}{}, {}", CountText(job.objects, "object"), of_tables ? " (items and table definitions)" : "",
+                     BytesText(job.bytes));
+}
+
 std::string OutcomeOfLogText(const admin::Backup& job, const admin::BackupOperation& operation) {
   const std::string time = admin::MomentText(job.cut_ms);
   if (admin::RestoredNothing(job)) return fmt::format("the log has no tables{} at {}", NamesText(operation), time);
-  return fmt::format("tables as of {}: {}, {} {}", time, CountText(job.objects, "object"), BytesText(job.bytes),
+  return fmt::format("tables as of {}: {} {}", time, ObjectsText(job, operation),
                      operation.dry_run ? "would be restored" : "restored");
 }
 
 std::string OutcomeText(const admin::Backup& job, const admin::BackupOperation& operation) {
   if (operation.reads_log()) return OutcomeOfLogText(job, operation);
-  const std::string objects = fmt::format("{}, {}", CountText(job.objects, "object"), BytesText(job.bytes));
+  const std::string objects = ObjectsText(job, operation);
   if (job.type == "delete-backup") {
     const std::string with = job.deleted.empty() ? "" : fmt::format("{} and ", fmt::join(job.deleted, ", "));
     std::string text = fmt::format("deleted {}{} that no other backup uses", with, CountText(job.parts, "file"));
