@@ -129,6 +129,31 @@ class Transfers(unittest.TestCase):
         self.write_window("overlap/4", "10:59", "11:30", item(4))
         self.assertIn("in the overlap", self.load(below="overlap"))
 
+    def test_a_chain_overwrites_nothing_after_a_tool_has_removed_the_tag(self) -> None:
+        self.write_window("1", None, "10:00", item(1, "first"))
+        self.write_window("2", "10:00", "10:30", item(1, "second"))
+        self.load()
+        self.node.call("PutItem", TableName=self.table, Item=item(1, "of the application"))
+        arn = self.node.call("DescribeTable", TableName=self.table)["Table"]["TableArn"]
+        self.node.call("UntagResource", ResourceArn=arn, TagKeys=["dynamo:imported-until"])
+        for below in ("", "", "2"):
+            self.assertIn("no note of an import", self.load(below=below, code=1))
+        self.assertEqual(self.node.scan(TableName=self.table), [item(1, "of the application")])
+        self.load("--ignore-order", below="2")
+        self.assertEqual(self.node.scan(TableName=self.table), [item(1, "second")])
+
+    def test_a_chain_resumes_within_its_full_export(self) -> None:
+        self.write_window("1", None, "10:00", item(1), {"id": {"S": "of another type"}})
+        self.write_window("2", "10:00", "10:30", item(3))
+        self.assertIn("later exports were not imported", self.load(code=1))
+        self.write_window("1", None, "10:00", item(1), item(2))
+        self.load()
+        self.assertCountEqual(self.node.scan(TableName=self.table), map(item, (1, 2, 3)))
+
+    def test_a_time_that_cannot_be_read_gets_a_warning(self) -> None:
+        write_export(self.folder, [{"Item": item(1)}], exportTime="14 January 2026")
+        self.assertIn('the exportTime "14 January 2026"', self.load())
+
     def test_a_table_without_room_for_a_tag_is_imported_with_a_warning(self) -> None:
         arn = self.node.call("DescribeTable", TableName=self.table)["Table"]["TableArn"]
         self.node.call("TagResource", ResourceArn=arn, Tags=[{"Key": str(number), "Value": ""} for number in range(50)])

@@ -120,6 +120,11 @@ size_t CountImported(const ImportPosition& position, const std::vector<ExportMan
 }
 
 std::string DoubtOfStep(const std::optional<ImportPosition>& position, const ExportManifest& next) {
+  if (!next.unread_time.empty()) {
+    return fmt::format(
+        "the order cannot be checked, because the exportTime {} of {} lacks the form 2027-01-14T10:00:00Z",
+        next.unread_time, ExportText(next));
+  }
   if (!position || !next.window) {
     if (!next.incremental) return "";
     return fmt::format("the order cannot be checked, because {}",

@@ -150,6 +150,8 @@ Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
   const auto from = ParseExportTime(StringIn(*summary, manifest.incremental ? "exportFromTime" : "exportTime")),
              to = ParseExportTime(StringIn(*summary, manifest.incremental ? "exportToTime" : "exportTime"));
   if (from && to && *from <= *to) manifest.window = ExportManifest::Window{*from, *to};
+  if (const json::value& time = MemberOf(*summary, "exportTime"); !manifest.window && !time.is_null())
+    manifest.unread_time = json::serialize(time);
   if (Status listed = ReadFileList(folder, &manifest); !listed) return Fail(std::move(listed.error()));
   if (ItemCountIn(*summary) != manifest.items)
     return Damaged(folder / kFilesName,

@@ -28,6 +28,7 @@ struct ExportManifest {
   std::filesystem::path folder = {};
   std::string table = {}, table_id = {};  // Empty: the manifest names none.
   std::optional<Window> window = {};      // dynamoctl's exports have none, since a Scan is not one moment.
+  std::string unread_time = {};           // The exportTime of a full export, if it is no time.
   std::vector<File> files;
   uint64_t items = 0;
   bool incremental = false;

@@ -10,24 +10,35 @@ namespace {
 namespace json = boost::json;
 
 constexpr char kPositionTagKey[] = "dynamo:imported-until";
+constexpr char kBegunText[] = "v1 begun";
+
+PositionTag::Note ParseNote(const std::string& text) {
+  if (std::optional<ImportPosition> position = ParsePosition(text)) return *std::move(position);
+  return text == kBegunText ? PositionTag::NoPosition::kBegun : PositionTag::NoPosition::kUnknown;
+}
+
+std::string NoteText(const PositionTag::Note& note) {
+  if (const auto* const position = std::get_if<ImportPosition>(&note)) return PositionText(*position);
+  return std::get<PositionTag::NoPosition>(note) == PositionTag::NoPosition::kBegun ? kBegunText : "v1 unknown";
+}
 
 }  // namespace
 
 PositionTag::PositionTag(TableClient client, const json::value& description, std::ostream* notes)
     : client_(std::move(client)), arn_(StringIn(description, "TableArn")), notes_(notes) {}
 
-Result<std::optional<ImportPosition>> PositionTag::Read() {
+Result<PositionTag::Note> PositionTag::Read() {
   const Result<json::value> answer = Call("ListTagsOfResource", {});
   if (!answer) return Fail(answer.error());
   for (const json::value& tag : ArrayIn(*answer, "Tags")) {
-    if (StringIn(tag, "Key") == kPositionTagKey) return ParsePosition(StringIn(tag, "Value"));
+    if (StringIn(tag, "Key") == kPositionTagKey) return ParseNote(StringIn(tag, "Value"));
   }
-  return std::nullopt;
+  return NoPosition::kUnknown;
 }
 
-Status PositionTag::Write(const ImportPosition& position) {
+Status PositionTag::Write(const Note& note) {
   json::object request;
-  request["Tags"].emplace_array().push_back(json::object{{"Key", kPositionTagKey}, {"Value", PositionText(position)}});
+  request["Tags"].emplace_array().push_back(json::object{{"Key", kPositionTagKey}, {"Value", NoteText(note)}});
   return Call("TagResource", std::move(request)).map([](const auto&) {});
 }
 

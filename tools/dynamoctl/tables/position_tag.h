@@ -2,6 +2,7 @@
 #pragma once
 
 #include <iosfwd>
+#include <variant>
 
 #include "tools/dynamoctl/tables/export_chain.h"
 
@@ -13,9 +14,15 @@ class PositionTag {
   // `description`: the table's, from DescribeTable. `notes` outlives it.
   PositionTag(TableClient client, const boost::json::value& description, std::ostream* notes);
 
-  // nullopt: the table has none.
-  Result<std::optional<ImportPosition>> Read();
-  Status Write(const ImportPosition& position);
+  // What the tag says in place of a position.
+  enum class NoPosition : uint8_t {
+    kUnknown,  // Also without the tag, which a tool may have removed.
+    kBegun,    // The first import has begun, and is not complete.
+  };
+  using Note = std::variant<NoPosition, ImportPosition>;
+
+  Result<Note> Read();
+  Status Write(const Note& note);
   bool is_refused() const { return is_refused_; }
 
  private:

@@ -344,19 +344,34 @@ class TableImport {
   TableClient Client() const { return {&target_, of_store_}; }
   void Say(const std::string& text) const { PrintMessage(*settings_.err, text); }
 
+  // For incremental exports and a table with items of unknown age.
+  Status CheckMayOverwrite() {
+    if (transfer_.ignores_order) return {};
+    // No import of this user leaves a note if the tag cannot be written.
+    if (Status written = tag_.Write(PositionTag::NoPosition::kUnknown); !written) return written;
+    if (tag_.is_refused()) return {};
+    return Fail(Errc::kConflict,
+                "the table has items but no note of an import, so the incremental exports may overwrite newer items; "
+                "a tool such as Terraform may have removed the tag dynamo:imported-until. To import all the same, add "
+                "--ignore-order");
+  }
+
   // Reads the position, and returns the index of the first export to import.
   Result<size_t> FindStart(const std::vector<ExportManifest>& chain, bool is_empty) {
     if (!chain.front().window) return 0;
-    const Result<std::optional<ImportPosition>> noted = tag_.Read();
+    Result<PositionTag::Note> noted = tag_.Read();
     if (!noted) return Fail(noted.error());
-    position_ = *noted;
     // A table that was emptied starts anew.
-    if (is_empty && !chain.front().incremental) position_.reset();
-    if (!position_ && !is_empty && chain.size() > 1 && !chain.front().incremental)
-      Say("warning: the order cannot be checked, because the table has items but no note of an import; the "
-          "incremental exports overwrite the items that they name");
-    if (!position_) return 0;
+    if (is_empty && !chain.front().incremental) noted = PositionTag::NoPosition::kUnknown;
     const bool replaces = options_.existing == Existing::kReplace && !chain.front().incremental;
+    if (const auto* const none = std::get_if<PositionTag::NoPosition>(&*noted)) {
+      if (*none == PositionTag::NoPosition::kBegun) return 0;
+      const bool overwrites = !is_empty && chain.back().incremental && !replaces;
+      if (Status may = overwrites ? CheckMayOverwrite() : Status(); !may) return Fail(std::move(may.error()));
+      // The repetition of an interrupted import finds items, too.
+      return tag_.Write(PositionTag::NoPosition::kBegun).map([] { return size_t{0}; });
+    }
+    position_ = std::get<ImportPosition>(*noted);
     const Status continues = CheckContinues(*position_, chain);
     if (continues) return transfer_.ignores_order || replaces ? 0 : CountImported(*position_, chain);
     if (!transfer_.ignores_order) {
