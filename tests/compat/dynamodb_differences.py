@@ -252,6 +252,12 @@ def reason_for_conditions(case: Case) -> str | None:
     return None
 
 
+def removes_from_absent_item(case: Case) -> bool:
+    """Perhaps: the answers do not say whether the item exists."""
+    updates = [case.request, *(each.get("Update") or {} for each in case.request.get("TransactItems", []))]
+    return "Attributes" not in case.ours and any(update.get("UpdateExpression") and only_removes(update) for update in updates)
+
+
 def reason_for(case: Case) -> str | None:
     lists = "Responses" if case.operation == "BatchExecuteStatement" else "CancellationReasons"
     if lists == "Responses" and "error" in case.theirs and re.search("Serialization|ValidationError", str(case.ours.get(lists))):
@@ -268,6 +274,8 @@ def reason_for(case: Case) -> str | None:
     if reason := reason_for_conditions(case):
         return reason
     ours, theirs = text_of(case.ours), text_of(case.theirs)
+    if ours == "ok" and "invalid for update" in theirs and removes_from_absent_item(case):
+        return "the removal of a nested attribute from an absent item: Dynoxide refuses it, and AWS ignores it"
     if ours == theirs:
         return reason_for_results(case) if ours == "ok" else None
     if bare(ours) == bare(theirs):

@@ -214,6 +214,8 @@ class Recovery(unittest.TestCase):
         self.delete_table()
         described = self.available(arn)
         self.assertEqual(described["SourceTableDetails"]["BillingMode"], "PAY_PER_REQUEST")
+        self.assertEqual(described["SourceTableDetails"]["ItemCount"], len(items("old")))
+        self.assertGreater(described["BackupDetails"]["BackupSizeBytes"], 0)
         self.assertEqual([index["IndexName"] for index in described["SourceTableFeatureDetails"]["GlobalSecondaryIndexes"]], ["by-v"])
         units = {"ReadCapacityUnits": 3, "WriteCapacityUnits": 4}
         self.node.call("RestoreTableFromBackup", BackupArn=arn, TargetTableName=self.table)

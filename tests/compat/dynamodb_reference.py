@@ -204,8 +204,8 @@ REFUSED: Json = dict.fromkeys(SUBJECTS, INVALID)
 UNCHANGED: Json = {subject: attributes_of(subject) for subject in SUBJECTS}
 REMOVED: Json = {subject: None if subject == NO_ITEM else {} for subject in SUBJECTS}
 NOTHING_TO_DELETE: Json = {NO_ITEM: None, NO_ATTRIBUTE: {}}
-# No source says what AWS does with the removal of a nested attribute from an absent item.
-NO_PARENT: Json = {subject: INVALID for subject in SUBJECTS if subject != NO_ITEM}
+# The tests of ScyllaDB's Alternator record that AWS ignores the removal of a nested attribute from an absent item.
+NO_PARENT: Json = REFUSED | {NO_ITEM: None}
 ONE_MORE = {"L": [number(1)]}
 APPENDED = leaves({"L": [*ELEMENTS, number(1)]}, ["L"])
 
@@ -631,6 +631,25 @@ class Settings(OnNode):
         self.assert_refused(self.node.send("CreateTable", table | encryption()), naming="volumes-encrypted")
         self.assert_refused(self.send("UpdateTable", **encryption()), naming="volumes-encrypted")
         self.assertNotIn("SSEDescription", self.node.call("CreateTable", **table, SSESpecification={"Enabled": False})["TableDescription"])
+
+    def test_kms_and_sts_answer_only_what_terraform_asks(self) -> None:
+        def ask(body: str, **headers: str) -> tuple[int, str]:
+            connection = http.client.HTTPConnection(ADDRESS, DYNAMODB_PORT, timeout=60)
+            connection.request("POST", "/", body, {name.replace("_", "-"): value for name, value in headers.items()})
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+
+        kms, sts = {"X_Amz_Target": "TrentService.DescribeKey"}, {"Content_Type": "application/x-www-form-urlencoded"}
+        for body, headers, status, text in (
+            ('{"KeyId": "alias/aws/dynamodb"}', kms, 200, '"Arn":"arn:aws:kms:us-east-1:000000000000:alias/aws/dynamodb"'),
+            ('{"KeyId": "alias/own"}', kms, 400, "UnsupportedOperationException"),
+            ('{"KeyId": 1}', kms, 400, "UnsupportedOperationException"),
+            ("Action=GetCallerIdentity&Version=2011-06-15", sts, 200, "<Account>000000000000</Account>"),
+            ("Action=AssumeRole&Version=2011-06-15", sts, 400, "<Code>InvalidAction</Code>"),
+        ):
+            answer = ask(body, **headers)
+            self.assertEqual(answer[0], status, answer)
+            self.assertIn(text, answer[1])
 
     def test_no_origin_is_allowed_by_default(self) -> None:
         self.assertEqual(allowed_origins("https://a.example"), [None] * 3)

@@ -16,10 +16,10 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
-from harness.aws_tools import REGION, apply_definitions, aws_dynamodb
-from harness.dynamodb_client import DYNAMODB_PORT, Json, TableClient, stream_of, table_with
-from harness.dynamodb_libraries import make_botocore_importable, require_signatures, signing_client, user
-from harness.nodes import Cluster, wait_until
+from harness.aws_tools import REGION, apply_definitions, aws_dynamodb, run_tool
+from harness.dynamodb_client import DYNAMODB_PORT, Json, TableClient, attribute_definitions, key_schema, stream_of, table_with
+from harness.dynamodb_libraries import SECRET, make_botocore_importable, require_signatures, signing_client, user
+from harness.nodes import HTTP_PORT, Cluster, wait_until
 from harness.replicas import add_replica, loopback_sites, replica_update, replicas_of
 
 US, EU, AP = REGION, "eu-west-1", "ap-south-1"
@@ -50,6 +50,66 @@ REPLICA = """
     propagate_tags = true
   }
 """
+OWN_RESOURCE = """
+resource "aws_dynamodb_table" "orders" {
+  name             = "modular"
+  billing_mode     = "PAY_PER_REQUEST"
+  hash_key         = "p"
+  stream_enabled   = true
+  stream_view_type = "NEW_AND_OLD_IMAGES"
+  attribute {
+    name = "p"
+    type = "S"
+  }
+  lifecycle {
+    ignore_changes = [replica]
+  }
+}
+resource "aws_dynamodb_table_replica" "eu" {
+  region           = "eu-west-1"
+  global_table_arn = aws_dynamodb_table.orders.arn
+  tags             = { at = "eu" }
+}
+"""
+KEY = {"p": {"S": "a"}}
+
+
+def arn_at(site: str, resource: str) -> str:
+    return f"arn:aws:dynamodb:{site}:000000000000:table/{resource}"
+
+
+def requests_for_items(table: str) -> list[tuple[str, Json]]:
+    named = {"TableName": table}
+    return [
+        ("PutItem", named | {"Item": KEY}),
+        ("GetItem", named | {"Key": KEY}),
+        ("Scan", named),
+        ("BatchGetItem", {"RequestItems": {table: {"Keys": [KEY]}}}),
+        ("BatchWriteItem", {"RequestItems": {table: [{"DeleteRequest": {"Key": KEY}}]}}),
+        ("TransactGetItems", {"TransactItems": [{"Get": named | {"Key": KEY}}]}),
+        ("TransactWriteItems", {"TransactItems": [{"Delete": named | {"Key": KEY}}]}),
+        ("ExecuteStatement", {"Statement": f'SELECT * FROM "{table}"'}),
+        ("ListStreams", named),
+        ("DescribeTimeToLive", named),
+        ("DescribeTable", named),
+    ]
+
+
+def changes_of(table: str) -> list[tuple[str, Json]]:
+    named = {"TableName": table}
+    return [
+        ("UpdateTable", named | {"DeletionProtectionEnabled": True}),
+        ("UpdateTable", replica_update(table, "Create", AP)),
+        ("UpdateTimeToLive", named | {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "until"}}),
+        ("UpdateContinuousBackups", named | {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": False}}),
+        ("CreateBackup", named | {"BackupName": "nightly"}),
+        ("CreateTable", table_with(f"{table}-new", p="S")),
+        ("DeleteTable", named),
+    ]
+
+
+def restore_of(arn: str) -> tuple[str, Json]:
+    return "RestoreTableToPointInTime", {"SourceTableArn": arn, "TargetTableName": "restored", "UseLatestRestorableTime": True}
 
 
 def item(key: str, value: str = "value") -> Json:
@@ -86,6 +146,13 @@ class Replicas(unittest.TestCase):
         answer = client.send("UpdateTable", request)
         self.assertEqual(answer.get("error"), kind, answer)
         self.assertIn(text, answer["message"])
+
+    def assert_misdirected(self, client: TableClient, requests: list[tuple[str, Json]], text: str = "has reached another site") -> None:
+        for operation, request in requests:
+            with self.subTest(operation):
+                answer = client.send(operation, request)
+                self.assertEqual(answer.get("error"), INVALID, answer)
+                self.assertIn(text, answer["message"])
 
     def test_a_replica_gets_the_items_and_takes_writes(self) -> None:
         self.call(self.us, "PutItem", Item=item("é"))
@@ -170,7 +237,6 @@ class Replicas(unittest.TestCase):
         self.us.call("TagResource", ResourceArn=self.described(self.eu)["TableArn"], Tags=[{"Key": "at", "Value": "eu"}])
         for client, keys in ((self.us, ["team"]), (self.eu, ["at"])):
             self.assertEqual([tag["Key"] for tag in client.call("ListTagsOfResource", ResourceArn=self.described(client)["TableArn"])["Tags"]], keys)
-        through_us.call("DescribeStream", StreamArn=self.described(through_us)["LatestStreamArn"])
         self.assertIn("has reached another site", through_us.send("DeleteTable", {"TableName": self.table})["message"])
         self.call(self.eu, "UpdateTable", DeletionProtectionEnabled=False)
         self.call(self.eu, "DeleteTable")
@@ -178,6 +244,109 @@ class Replicas(unittest.TestCase):
         for operation in ("DeleteTable", "DescribeContinuousBackups"):
             self.assertIn("has reached another site", through_us.send(operation, {"TableName": self.table})["message"])
         self.assertEqual(self.described(through_us)["TableStatus"], "ACTIVE")
+
+    def test_an_arn_of_another_site_does_not_reach_the_table_of_its_name_here(self) -> None:
+        arn = arn_at(EU, self.table)
+        stream, backup = f"{arn}/stream/2027-01-01T00:00:00.000", f"{arn}/backup/01700000000000-1a2b3c4d"
+        others = [
+            restore_of(arn),
+            ("TagResource", {"ResourceArn": arn, "Tags": [{"Key": "at", "Value": "eu"}]}),
+            ("ListBackups", {"TableName": arn}),
+            ("DescribeStream", {"StreamArn": stream}),
+            ("RestoreTableFromBackup", {"BackupArn": backup, "TargetTableName": "restored"}),
+            ("Scan", {"TableName": arn_at(EU, "only-there")}),
+        ]
+        self.assert_misdirected(self.us, [*requests_for_items(arn), *changes_of(arn), *others])
+        for region in (US, "sa-east-1"):
+            for operation, request in requests_for_items(arn_at(region, self.table)):
+                self.us.call(operation, **request)
+
+    def test_a_signature_for_another_site_serves_items_and_changes_no_table_here(self) -> None:
+        through_us = client_of(US, region=EU)
+        self.assert_misdirected(through_us, [*changes_of(self.table), restore_of(arn_at(US, self.table))])
+        self.assertEqual(through_us.send("CreateTable", table_with(self.table, p="S")).get("error"), IN_USE)
+        for operation, request in requests_for_items(self.table):
+            through_us.call(operation, **request)
+        self.assertEqual(self.described(through_us)["TableArn"], arn_at(US, self.table))
+        self.assertEqual({record["awsRegion"] for record in self.us.close_and_read_stream(self.table)}, {US})
+        self.assertEqual({record["awsRegion"] for record in through_us.close_and_read_stream(self.table)}, {US})
+
+    def test_a_replica_stands_in_for_items_but_not_for_restores(self) -> None:
+        add_replica(self.us, self.table, EU)
+        arn = arn_at(EU, self.table)
+        for operation, request in requests_for_items(arn):
+            self.us.call(operation, **request)
+        self.assert_misdirected(self.us, [restore_of(arn), ("DeleteTable", {"TableName": arn})])
+
+    def test_the_stream_that_is_reported_for_a_replica_exists_there(self) -> None:
+        add_replica(self.us, self.table, EU)
+        through_us = client_of(US, region=EU)
+        arn = self.described(through_us)["LatestStreamArn"]
+        self.assertEqual(self.eu.call("DescribeStream", StreamArn=arn)["StreamDescription"]["StreamArn"], arn)
+        self.assertEqual(through_us.stream(self.table)["StreamArn"], self.described(self.us)["LatestStreamArn"])
+        self.assert_misdirected(self.us, [("DescribeStream", {"StreamArn": arn})])
+
+    def test_the_clients_of_a_lost_site_pause_and_then_keep_only_its_global_tables(self) -> None:
+        hosts = {US: "127.0.123.4", EU: "127.0.123.5"}
+        with loopback_sites(self.sites[US].nodes[0].binaries, {site: [host] for site, host in hosts.items()}, 8) as sites:
+            client = signing_client(hosts[US], region=US)
+            for name in ("global", "ordinary"):
+                client.create_table(name, p="S")
+            add_replica(client, "global", EU)
+            of_eu = signing_client(hosts[US], region=EU)
+            sites[EU].nodes[0].kill()
+            self.assertEqual(of_eu.send("DescribeContinuousBackups", {"TableName": "global"}).get("error"), "ServiceUnavailable")
+            self.assertIn(int(of_eu.last_headers.get("x-amz-retry-after", 0)), range(500, 1501))
+            sites[US].administer("site", "remove", EU)
+            for operation, request in requests_for_items(arn_at(EU, "global")):
+                of_eu.call(operation, **request)
+            self.assert_misdirected(of_eu, [*requests_for_items(arn_at(EU, "ordinary")), restore_of(arn_at(EU, "global"))], "was removed")
+            self.assertEqual(of_eu.call("CreateTable", **table_with("new", p="S"))["TableDescription"]["TableArn"], arn_at(US, "new"))
+
+    def test_dynamoctl_stays_at_its_site_whatever_the_region_of_its_environment_is(self) -> None:
+        add_replica(self.us, self.table, EU)
+        binaries, host = self.sites[EU].nodes[0].binaries, HOSTS[EU]
+        with tempfile.TemporaryDirectory() as home:
+            (secret := pathlib.Path(home) / "secret").write_text(SECRET)
+            keys: list[str | pathlib.Path] = ["--user", "app", "--password-file", secret]
+            run_tool([binaries / "dynamoctl", "export", "out", "--table", self.table, "--http", f"{host}:{HTTP_PORT}", *keys], ENDPOINT, home)
+            summary = json.loads((pathlib.Path(home) / "out" / "manifest-summary.json").read_text())
+        self.assertEqual(summary["tableArn"], arn_at(EU, self.table))
+
+    def test_encryption_needs_encrypted_volumes_at_all_replicas(self) -> None:
+        encrypt = {"TableName": self.table, "SSESpecification": {"Enabled": True}}
+        add_replica(self.us, self.table, EU)
+        add_replica(self.us, self.table, AP)
+        self.assert_refused(self.us, encrypt, INVALID, f"At site {AP}")
+        self.assertNotIn("SSEDescription", self.described(self.us))
+        self.us.call("UpdateTable", **replica_update(self.table, "Delete", AP))
+        eventually(lambda: AP not in replicas_of(self.us, self.table))
+        self.assertIn("SSEDescription", self.us.call("UpdateTable", **encrypt)["TableDescription"])
+
+    def test_a_new_index_has_the_billing_mode_of_each_site(self) -> None:
+        def units_of(client: TableClient, name: str) -> tuple[int, int] | None:
+            found = [index["ProvisionedThroughput"] for index in self.described(client).get("GlobalSecondaryIndexes", [])
+                     if (index["IndexName"], index["IndexStatus"]) == (name, "ACTIVE")]  # fmt: skip
+            return (found[0]["ReadCapacityUnits"], found[0]["WriteCapacityUnits"]) if found else None
+
+        add_replica(self.us, self.table, EU)
+        self.call(self.eu, "UpdateTable", BillingMode="PROVISIONED", ProvisionedThroughput={"ReadCapacityUnits": 3, "WriteCapacityUnits": 4})
+        self.us.add_index(self.table, "of_us", v="S")
+        eventually(lambda: bool(units_of(self.us, "of_us") and units_of(self.eu, "of_us")))
+        index = {"IndexName": "of_eu", "KeySchema": key_schema("v"), "Projection": {"ProjectionType": "ALL"},
+                 "ProvisionedThroughput": {"ReadCapacityUnits": 5, "WriteCapacityUnits": 6}}  # fmt: skip
+        self.call(self.eu, "UpdateTable", AttributeDefinitions=attribute_definitions(v="S"), GlobalSecondaryIndexUpdates=[{"Create": index}])
+        eventually(lambda: bool(units_of(self.us, "of_eu") and units_of(self.eu, "of_eu")))
+        self.assertEqual([units_of(self.eu, name) for name in ("of_us", "of_eu")], [(3, 4), (5, 6)])
+        self.assertEqual([units_of(self.us, name) for name in ("of_us", "of_eu")], [(0, 0), (0, 0)])
+
+    def test_opentofu_manages_a_replica_as_its_own_resource(self) -> None:
+        with tempfile.TemporaryDirectory() as home:
+            apply_definitions(OWN_RESOURCE, ENDPOINT, home)
+            self.assertEqual(replicas_of(self.us, "modular"), {EU: "ACTIVE"})
+            self.assertEqual(self.eu.call("ListTagsOfResource", ResourceArn=arn_at(EU, "modular"))["Tags"], [{"Key": "at", "Value": "eu"}])
+            apply_definitions("", ENDPOINT, home)
+        eventually(lambda: not any("modular" in client.call("ListTables")["TableNames"] for client in (self.us, self.eu)))
 
     def test_the_next_plan_of_opentofu_is_empty(self) -> None:
         with tempfile.TemporaryDirectory() as home:
@@ -194,6 +363,8 @@ def main() -> int:
     make_botocore_importable()
     binaries = pathlib.Path(sys.argv.pop(1)).resolve()
     with loopback_sites(binaries, {site: [host] for site, host in HOSTS.items()}, 8) as Replicas.sites:
+        for site in (US, EU):
+            Replicas.sites[site].nodes[0].options += ["--volumes-encrypted", "true"]
         for cluster in Replicas.sites.values():
             require_signatures(cluster, user("manager", "read", "write", "manage"), user("replicator", "replicate"))
         return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1

@@ -88,7 +88,8 @@ class Dynamodb : public HttpFraming {
     constexpr std::string_view kSigned = "host;x-amz-date;x-amz-target";
     if (const std::time_t now = std::time(nullptr); now != std::exchange(second_, now)) {
       time_ = fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(now));
-      scope_ = time_.substr(0, time_.find('T')) + "/us-east-1/dynamodb/aws4_request";
+      // No site can have this name, so the region means the site that gets the request.
+      scope_ = time_.substr(0, time_.find('T')) + "/no_site/dynamodb/aws4_request";
       key_ = AwsSigningKey(user_.password, scope_);
     }
     // Other servers ask for the form of a signature even if they do not check it.

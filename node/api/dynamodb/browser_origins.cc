@@ -18,7 +18,7 @@ std::string AllowedOrigin(std::span<const std::string> listed, const HttpRequest
 void ShareWithOrigin(std::string_view origin, HttpResponse* response) {
   if (origin.empty()) return;
   AddHeader(*response, "Access-Control-Allow-Origin", origin);
-  response->set("Access-Control-Expose-Headers", "x-amzn-RequestId, x-amz-crc32, Date");
+  response->set("Access-Control-Expose-Headers", "x-amzn-RequestId, x-amz-crc32, x-amz-retry-after, Date");
   response->set("Vary", "Origin");
 }
 

@@ -5,7 +5,8 @@
 
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/metered_tables.h"
-#include "node/api/dynamodb/operations/other_regions.h"
+#include "node/api/dynamodb/operations/other_services.h"
+#include "node/api/dynamodb/regions/other_regions.h"
 #include "node/api/dynamodb/request_shapes.h"
 #include "node/api/dynamodb/table_settings.h"
 
@@ -61,6 +62,7 @@ struct Dispatcher::Operation {
   std::string_view name;
   std::span<const ShapeMember> members;
   Async<Answer> (*run)(Request*);
+  Reach reach;
   bool only_reads = false;
 };
 
@@ -71,60 +73,64 @@ Dispatcher::Dispatcher(const ApiEnv* env) : env_(env), parser_({}, ParseOptions(
 }
 
 const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
+  using enum Reach;
   constexpr bool kReads = true;
+  static constexpr Operation kOfKms{"DescribeKey", {}, DescribeKey, kThisSite, kReads};
   static constexpr Operation kOperations[] = {
-      {"GetItem", shapes::kGetItem, GetItem, kReads},
-      {"PutItem", shapes::kPutItem, ChangeItem},
-      {"UpdateItem", shapes::kUpdateItem, ChangeItem},
-      {"DeleteItem", shapes::kDeleteItem, ChangeItem},
-      {"Query", shapes::kQuery, ReadItems, kReads},
-      {"Scan", shapes::kScan, ReadItems, kReads},
-      {"BatchGetItem", shapes::kBatchGetItem, BatchGetItem, kReads},
-      {"BatchWriteItem", shapes::kBatchWriteItem, BatchWriteItem},
-      {"TransactWriteItems", shapes::kTransactWriteItems, TransactWriteItems},
-      {"TransactGetItems", shapes::kTransactGetItems, TransactGetItems, kReads},
-      {"ExecuteStatement", shapes::kExecuteStatement, ExecuteStatement},
-      {"BatchExecuteStatement", shapes::kBatchExecuteStatement, BatchExecuteStatement},
-      {"ExecuteTransaction", shapes::kExecuteTransaction, ExecuteTransaction},
-      {"GetRecords", shapes::kGetRecords, GetRecords, kReads},
-      {"GetShardIterator", shapes::kGetShardIterator, GetShardIterator, kReads},
-      {"DescribeStream", shapes::kDescribeStream, DescribeStream, kReads},
-      {"ListStreams", shapes::kListStreams, ListStreams, kReads},
-      {"CreateTable", shapes::kCreateTable, CreateTable},
-      {"UpdateTable", shapes::kUpdateTable, UpdateTable},
-      {"DeleteTable", shapes::kOnlyTable, DeleteTable},
-      {"DescribeTable", shapes::kOnlyTable, DescribeTable, kReads},
-      {"ListTables", shapes::kListTables, ListTables, kReads},
-      {"UpdateTimeToLive", shapes::kUpdateTimeToLive, UpdateTimeToLive},
-      {"DescribeTimeToLive", shapes::kOnlyTable, DescribeTimeToLive, kReads},
-      {"TagResource", shapes::kTagResource, ChangeTags},
-      {"UntagResource", shapes::kUntagResource, ChangeTags},
-      {"ListTagsOfResource", shapes::kListTagsOfResource, ListTagsOfResource, kReads},
-      {"DescribeContinuousBackups", shapes::kOnlyTable, DescribeContinuousBackups, kReads},
-      {"UpdateContinuousBackups", shapes::kUpdateContinuousBackups, UpdateContinuousBackups},
-      {"RestoreTableToPointInTime", shapes::kRestoreTableToPointInTime, RestoreTableToPointInTime},
-      {"RestoreTableFromBackup", shapes::kRestoreTableFromBackup, RestoreTableFromBackup},
-      {"CreateBackup", shapes::kCreateBackup, CreateBackup},
-      {"DescribeBackup", shapes::kOnlyBackup, DescribeBackup, kReads},
-      {"DeleteBackup", shapes::kOnlyBackup, DeleteBackup},
-      {"ListBackups", shapes::kListBackups, ListBackups, kReads},
-      {"DescribeContributorInsights", shapes::kDescribeContributorInsights, ContributorInsights, kReads},
-      {"UpdateContributorInsights", shapes::kUpdateContributorInsights, ContributorInsights},
-      {"GetResourcePolicy", shapes::kGetResourcePolicy, ResourcePolicy, kReads},
-      {"DeleteResourcePolicy", shapes::kDeleteResourcePolicy, ResourcePolicy},
-      {"DescribeKinesisStreamingDestination", shapes::kOnlyTable, DescribeKinesisStreamingDestination, kReads},
-      {"ListContributorInsights", {}, ListNothing, kReads},
-      {"ListExports", {}, ListNothing, kReads},
-      {"ListImports", {}, ListNothing, kReads},
-      {"ListGlobalTables", {}, ListNothing, kReads},
-      {"DescribeExport", shapes::kOnlyExport, FindNothing, kReads},
-      {"DescribeImport", shapes::kOnlyImport, FindNothing, kReads},
-      {"DescribeGlobalTable", shapes::kOnlyGlobalTable, FindNothing, kReads},
-      {"DescribeGlobalTableSettings", shapes::kOnlyGlobalTable, FindNothing, kReads},
-      {"DescribeTableReplicaAutoScaling", shapes::kOnlyTable, DescribeTableReplicaAutoScaling, kReads},
-      {"DescribeLimits", {}, DescribeLimits, kReads},
-      {"DescribeEndpoints", {}, DescribeEndpoints, kReads},
+      {"GetItem", shapes::kGetItem, GetItem, kItems, kReads},
+      {"PutItem", shapes::kPutItem, ChangeItem, kItems},
+      {"UpdateItem", shapes::kUpdateItem, ChangeItem, kItems},
+      {"DeleteItem", shapes::kDeleteItem, ChangeItem, kItems},
+      {"Query", shapes::kQuery, ReadItems, kItems, kReads},
+      {"Scan", shapes::kScan, ReadItems, kItems, kReads},
+      {"BatchGetItem", shapes::kBatchGetItem, BatchGetItem, kItems, kReads},
+      {"BatchWriteItem", shapes::kBatchWriteItem, BatchWriteItem, kItems},
+      {"TransactWriteItems", shapes::kTransactWriteItems, TransactWriteItems, kItems},
+      {"TransactGetItems", shapes::kTransactGetItems, TransactGetItems, kItems, kReads},
+      {"ExecuteStatement", shapes::kExecuteStatement, ExecuteStatement, kItems},
+      {"BatchExecuteStatement", shapes::kBatchExecuteStatement, BatchExecuteStatement, kItems},
+      {"ExecuteTransaction", shapes::kExecuteTransaction, ExecuteTransaction, kItems},
+      {"GetRecords", shapes::kGetRecords, GetRecords, kItems, kReads},
+      {"GetShardIterator", shapes::kGetShardIterator, GetShardIterator, kItems, kReads},
+      {"DescribeStream", shapes::kDescribeStream, DescribeStream, kItems, kReads},
+      {"ListStreams", shapes::kListStreams, ListStreams, kAnyReplica, kReads},
+      {"CreateTable", shapes::kCreateTable, CreateTable, kThisSite},
+      {"UpdateTable", shapes::kUpdateTable, UpdateTable, kNamedReplica},
+      {"DeleteTable", shapes::kOnlyTable, DeleteTable, kThisSite},
+      {"DescribeTable", shapes::kOnlyTable, DescribeTable, kNamedReplica, kReads},
+      {"ListTables", shapes::kListTables, ListTables, kThisSite, kReads},
+      {"UpdateTimeToLive", shapes::kUpdateTimeToLive, UpdateTimeToLive, kAnyReplica},
+      {"DescribeTimeToLive", shapes::kOnlyTable, DescribeTimeToLive, kAnyReplica, kReads},
+      {"TagResource", shapes::kTagResource, ChangeTags, kNamedReplica},
+      {"UntagResource", shapes::kUntagResource, ChangeTags, kNamedReplica},
+      {"ListTagsOfResource", shapes::kListTagsOfResource, ListTagsOfResource, kNamedReplica, kReads},
+      {"DescribeContinuousBackups", shapes::kOnlyTable, DescribeContinuousBackups, kNamedReplica, kReads},
+      {"UpdateContinuousBackups", shapes::kUpdateContinuousBackups, UpdateContinuousBackups, kNamedReplica},
+      {"RestoreTableToPointInTime", shapes::kRestoreTableToPointInTime, RestoreTableToPointInTime, kThisSite},
+      {"RestoreTableFromBackup", shapes::kRestoreTableFromBackup, RestoreTableFromBackup, kThisSite},
+      {"CreateBackup", shapes::kCreateBackup, CreateBackup, kThisSite},
+      {"DescribeBackup", shapes::kOnlyBackup, DescribeBackup, kItems, kReads},
+      {"DeleteBackup", shapes::kOnlyBackup, DeleteBackup, kItems},
+      {"ListBackups", shapes::kListBackups, ListBackups, kThisSite, kReads},
+      {"DescribeContributorInsights", shapes::kDescribeContributorInsights, ContributorInsights, kAnyReplica, kReads},
+      {"UpdateContributorInsights", shapes::kUpdateContributorInsights, ContributorInsights, kAnyReplica},
+      {"GetResourcePolicy", shapes::kGetResourcePolicy, ResourcePolicy, kAnyReplica, kReads},
+      {"DeleteResourcePolicy", shapes::kDeleteResourcePolicy, ResourcePolicy, kAnyReplica},
+      {"DescribeKinesisStreamingDestination", shapes::kOnlyTable, DescribeKinesisStreamingDestination, kAnyReplica,
+       kReads},
+      {"ListContributorInsights", {}, ListNothing, kThisSite, kReads},
+      {"ListExports", {}, ListNothing, kThisSite, kReads},
+      {"ListImports", {}, ListNothing, kThisSite, kReads},
+      {"ListGlobalTables", {}, ListNothing, kThisSite, kReads},
+      {"DescribeExport", shapes::kOnlyExport, FindNothing, kThisSite, kReads},
+      {"DescribeImport", shapes::kOnlyImport, FindNothing, kThisSite, kReads},
+      {"DescribeGlobalTable", shapes::kOnlyGlobalTable, FindNothing, kThisSite, kReads},
+      {"DescribeGlobalTableSettings", shapes::kOnlyGlobalTable, FindNothing, kThisSite, kReads},
+      {"DescribeTableReplicaAutoScaling", shapes::kOnlyTable, DescribeTableReplicaAutoScaling, kAnyReplica, kReads},
+      {"DescribeLimits", {}, DescribeLimits, kThisSite, kReads},
+      {"DescribeEndpoints", {}, DescribeEndpoints, kThisSite, kReads},
   };
+  if (target == kDescribeKeyTarget) return &kOfKms;
   if (!target.starts_with(kTargetPrefix) && !target.starts_with(kStreamsPrefix)) return nullptr;
   const Operation* const found = std::ranges::find(kOperations, target.substr(target.find('.') + 1), &Operation::name);
   return found == std::end(kOperations) ? nullptr : found;
@@ -152,11 +158,13 @@ Async<Answer> Dispatcher::Serve(std::string_view target, std::string body, const
 }
 
 Async<Bytes> Dispatcher::ServeSite(table::SiteRequest request) {
-  const Caller caller{.region = std::move(request.site), .only_table = std::move(request.table)};
+  if (request.operation == kAskForEncryption) co_return EncodeForOtherSite(TellEncryption(*env_));
   const std::string target = std::string(kTargetPrefix) + request.operation;
-  Answer answer = Invalid("Another site cannot ask for this operation");
-  if (IsAboutOneReplica(request.operation)) answer = co_await Serve(target, std::move(request.body), &caller);
-  co_return EncodeForOtherSite(answer);
+  const Operation* const operation = Find(target);
+  if (operation == nullptr || operation->reach != Reach::kNamedReplica)
+    co_return EncodeForOtherSite(Invalid("Another site cannot ask for this operation"));
+  const Caller caller{.only_table = std::move(request.table)};
+  co_return EncodeForOtherSite(co_await Serve(target, std::move(request.body), &caller));
 }
 
 Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, const Caller* caller) {
@@ -181,13 +189,18 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
   request.body = *parsed;
   request.deadline = env_->tables->NewDeadline();
   request.only_reads = operation->only_reads;
-  if (IsAboutOneReplica(operation->name) && env_->replicas != nullptr) {
-    if (std::optional<Answer> there = co_await AskOtherRegion(&request)) co_return *std::move(there);
+  if (operation->reach != Reach::kItems && NamesOtherSite(request)) {
+    if (std::optional<Answer> there = co_await AnswerForOtherSite(&request, operation->reach))
+      co_return *std::move(there);
   }
   Answer answer = co_await operation->run(&request);
   if (!answer && co_await request.MayBeOutdated(answer.error().code)) answer = co_await operation->run(&request);
   if (!answer && co_await request.AwaitMissedMemory()) answer = co_await operation->run(&request);
-  if (!answer) tables.OnError(answer.error(), !request.only_reads, request.table_name());
+  if (answer) co_return answer;
+  tables.OnError(answer.error(), !request.only_reads, request.table_name());
+  if (auto* const exception = std::any_cast<Exception>(&answer.error().detail);
+      exception != nullptr && exception->throttling)
+    exception->throttling->resource = request.ArnOf(exception->throttling->resource);
   co_return answer;
 }
 

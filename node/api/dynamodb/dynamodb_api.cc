@@ -9,6 +9,7 @@
 #include "node/api/dynamodb/browser_origins.h"
 #include "node/api/dynamodb/dispatcher.h"
 #include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/operations/other_services.h"
 #include "node/api/dynamodb/signatures.h"
 #include "node/api/dynamodb/table_description.h"
 
@@ -17,6 +18,16 @@ namespace {
 
 constexpr size_t kDynamodbRequestBytesMax = 16u << 20;
 constexpr char kTargetHeader[] = "X-Amz-Target";
+// Without a pause of the server's choice, an SDK makes all its attempts within 0.2 s, which no failover is done in. The
+// range keeps clients from returning together.
+constexpr int64_t kRetryAfterMsMin = 500, kRetryAfterMsMax = 1500;
+
+HttpResponse RespondAsSts(Result<std::string> answer) {
+  HttpResponse response(answer ? HttpStatus::ok : HttpStatus::bad_request, kHttp11);
+  response.body() = answer ? *std::move(answer) : dynamodb::ErrorXml(answer.error());
+  response.insert(boost::beast::http::field::content_type, "text/xml");
+  return response;
+}
 
 }  // namespace
 
@@ -63,9 +74,10 @@ Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Client> client, HttpReques
     co_return AnswerOtherMethod(*client, request);
   }
   const Result<dynamodb::Caller> caller = parts_->signatures.Verify(request, /*has_body=*/true);
+  const bool is_for_sts = dynamodb::ServiceOf(request) == "sts";
   if (!caller) {
     env_->auth->OnFailure(ClientAuth::Api::kDynamodb, client->connection->stream().Client());
-    co_return Respond(Fail(caller.error()), client->origin);
+    co_return is_for_sts ? RespondAsSts(Fail(caller.error())) : Respond(Fail(caller.error()), client->origin);
   }
   if (caller->user != nullptr) {
     client->connection->OnServed(Login::kUser);
@@ -74,6 +86,7 @@ Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Client> client, HttpReques
   } else {
     client->connection->OnServed(env_->auth == nullptr ? Login::kNotAsked : Login::kAnonymous);
   }
+  if (is_for_sts) co_return RespondAsSts(dynamodb::GetCallerIdentity(request.body()));
   const std::string_view target = request[kTargetHeader];
   // A large answer has waited for its memory, so the server sends it in any case, as after any POST.
   co_return Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &*caller), client->origin);
@@ -99,8 +112,10 @@ HttpResponse DynamodbApi::AnswerOtherMethod(const Client& client, const HttpRequ
   if (request.method() != verb::get && request.method() != verb::head) return refuse("The method must be POST");
   if (const std::string_view path = request.target(); path.starts_with("/buckets") || path.starts_with("/types"))
     return refuse("This is the port for DynamoDB clients; dynamoctl names a table here as dynamodb://HOST:PORT/TABLE");
-  const boost::json::object health{
-      {"healthy", true}, {"node", env_->node_name}, {"nodeID", ToString(env_->handler->node_id())}};
+  const boost::json::object health{{"healthy", true},
+                                   {"node", env_->node_name},
+                                   {"nodeID", ToString(env_->handler->node_id())},
+                                   {"region", dynamodb::Regions(env_).Own()}};
   return Respond(env_->tables->CheckServing().map([&health] { return serialize(health); }), client.origin);
 }
 
@@ -110,6 +125,9 @@ HttpResponse DynamodbApi::Respond(Result<std::string> answer, std::string_view o
   response.insert(boost::beast::http::field::content_type, "application/x-amz-json-1.0");
   response.insert("x-amzn-RequestId", fmt::format("{:016X}", env_->random->rng().Next()));
   response.insert("x-amz-crc32", std::to_string(crc32_z(0, reinterpret_cast<const Bytef*>(body.data()), body.size())));
+  if (response.result() == HttpStatus::service_unavailable)
+    response.insert("x-amz-retry-after",
+                    std::to_string(env_->random->rng().Between(kRetryAfterMsMin, kRetryAfterMsMax)));
   dynamodb::ShareWithOrigin(origin, &response);
   return response;
 }

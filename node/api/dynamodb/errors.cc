@@ -21,14 +21,22 @@ std::string_view NamespaceOf(std::string_view type) {
   return "com.amazon.coral.service";
 }
 
-// `body` ends with the name of the message.
+void WriteThrottling(std::string_view type, const Throttling& throttling, std::string* out) {
+  // As AWS's model spells the member.
+  *Member(type == "ThrottlingException" ? "throttlingReasons" : "ThrottlingReasons", out) += "[{";
+  WriteString(throttling.reason, Member("reason", out));
+  WriteString(throttling.resource, Member("resource", out));
+  *out += "}]";
+}
+
+// `body` ends with the name of the message. The object stays open.
 std::string WithDetails(std::string body, const Error& error) {
   WriteString(ReplaceInvalidUtf8(error.message.substr(0, kMessageBytesMax)), &body);
   if (const auto* exception = error.As<Exception>()) {
     if (!exception->item.empty()) WriteItem(exception->item, Member("Item", &body));
     if (!exception->reasons.empty()) *Member("CancellationReasons", &body) += exception->reasons;
   }
-  return std::move(body += '}');
+  return body;
 }
 
 }  // namespace
@@ -60,8 +68,11 @@ std::string ErrorJson(const Error& error) {
   const std::string_view type = TypeOf(error);
   const bool has_capital = type.starts_with("TransactionCanceled") || type.starts_with("TransactionInProgress") ||
                            type.starts_with("Idempotent");
-  return WithDetails(
+  std::string body = WithDetails(
       fmt::format(R"({{"__type":"{}#{}","{}":)", NamespaceOf(type), type, has_capital ? "Message" : "message"), error);
+  if (const auto* exception = error.As<Exception>(); exception != nullptr && exception->throttling)
+    WriteThrottling(type, *exception->throttling, &body);
+  return std::move(body += '}');
 }
 
 std::string_view CodeOf(const Error& error) {
@@ -72,7 +83,7 @@ std::string_view CodeOf(const Error& error) {
 }
 
 std::string ReasonJson(const Error& error) {
-  return WithDetails(fmt::format(R"({{"Code":"{}","Message":)", CodeOf(error)), error);
+  return WithDetails(fmt::format(R"({{"Code":"{}","Message":)", CodeOf(error)), error) + '}';
 }
 
 }  // namespace dynamo::dynamodb

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,11 +11,17 @@
 
 namespace dynamo::dynamodb {
 
+struct Throttling {
+  std::string reason;    // "IndexWriteProvisionedThroughputExceeded"
+  std::string resource;  // "TABLE" or "TABLE/index/INDEX", of which the Dispatcher makes the ARN.
+};
+
 // The detail of an Error whose code does not tell the type.
 struct Exception {
   std::string_view type;     // A literal.
   table::Item item = {};     // That has failed a condition.
   std::string reasons = {};  // Of a cancelled transaction, as JSON.
+  std::optional<Throttling> throttling = {};
 };
 
 inline tl::unexpected<Error> Refuse(std::string_view type, std::string message) {

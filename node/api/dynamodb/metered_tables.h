@@ -47,6 +47,9 @@ class MeteredTables final : public table::TableHandler {
   table::TableSize SizeOf(const table::TablePtr& table, uint64_t index_id) override {
     return tables_->SizeOf(table, index_id);
   }
+  Async<Result<table::TableSize>> EstimateSize(table::TablePtr table, TimePoint deadline) override {
+    return tables_->EstimateSize(std::move(table), deadline);
+  }
   Async<Result<table::Definition>> Create(table::Definition definition, TimePoint deadline) override {
     return tables_->Create(std::move(definition), deadline);
   }

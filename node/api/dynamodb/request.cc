@@ -6,8 +6,12 @@
 
 namespace dynamo::dynamodb {
 
+std::string Request::OwnRegion() const {
+  return caller->region.empty() || regions().IsElsewhere(caller->region) ? regions().Own() : caller->region;
+}
+
 std::string Request::ArnOf(std::string_view table) const {
-  return fmt::format("arn:aws:dynamodb:{}:000000000000:table/{}", caller->region, table);
+  return fmt::format("arn:aws:dynamodb:{}:{}:table/{}", OwnRegion(), kAccount, table);
 }
 
 bool Request::MaySee(std::string_view table) const {
@@ -38,14 +42,20 @@ Status Request::Authorize(Permission permission, std::string_view table) const {
                             caller->user->name, operation, ArnOf(table), PermissionName(permission), table));
 }
 
-Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string name) {
+Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string name_or_arn) {
+  const std::string region(RegionOfArn(name_or_arn));
+  std::string name = std::move(name_or_arn);
+  name.erase(0, name.size() - TableNameIn(name).size());
   if (Status allowed = Authorize(permission, name); !allowed) co_return Fail(std::move(allowed.error()));
   Result<table::TablePtr> table = tables->Cached(name);
   if (*table == nullptr && !table::IsValidName(name)) co_return Invalid("Invalid table name: {}", name);
   if (*table == nullptr) table = co_await tables->Load(std::move(name), deadline);
-  if (table && (*table)->definition.state != table::State::kActive) co_return Fail(table::NoSuchTable());
+  if (table && (*table)->definition.state != table::State::kActive) table = Fail(table::NoSuchTable());
   if (table && std::ranges::count(opened_, *table) == 0) opened_.push_back(*table);
-  co_return table;
+  if (!regions().IsElsewhere(region)) co_return table;
+  if (!table && table.error().code != Errc::kNotFound) co_return table;
+  if (table && regions().StandsIn((*table)->definition, region)) co_return table;
+  co_return regions().Misdirected("ARN", region);
 }
 
 Async<bool> Request::MayBeOutdated(Errc code) {

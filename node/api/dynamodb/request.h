@@ -9,6 +9,7 @@
 
 #include "common/users/users.h"
 #include "node/api/api_env.h"
+#include "node/api/dynamodb/regions/regions.h"
 #include "node/api/dynamodb/shape.h"
 #include "node/api/net/body_budget.h"
 #include "node/env/handler/table_handler.h"
@@ -17,10 +18,9 @@ namespace dynamo::dynamodb {
 
 struct Caller {
   std::shared_ptr<const User> user = nullptr;  // nullptr: everything is allowed.
-  std::string region = "us-east-1";            // Of the signature.
+  std::string region = {};                     // Of the signature. Empty: none.
   std::string host = {};
-  bool only_reads = false;  // Whatever the user may do.
-  bool names_region = false;
+  bool only_reads = false;      // Whatever the user may do.
   std::string only_table = {};  // Not empty: the caller is another site of this table.
 };
 
@@ -62,7 +62,12 @@ class Request {
   bool only_reads = false;  // The operation may run again.
 
   Parameter operator[](std::string_view name) const { return body[name]; }
+  std::string table_as_given() const { return std::string(body["TableName"].text()); }
   std::string table_name() const { return std::string(TableNameIn(body["TableName"].text())); }
+  Regions regions() const { return Regions(env); }
+  // The region under which the caller knows this site: that of the signature, unless it means another site.
+  std::string OwnRegion() const;
+  // These three are for what is at this site.
   std::string ArnOf(std::string_view table) const;
   std::string ArnOfStream(std::string_view table, const std::string& label) const {
     return ArnOf(table) + "/stream/" + label;
@@ -78,8 +83,9 @@ class Request {
   Permission PermissionToCheck(std::string_view table) const;
   // AccessDeniedException.
   Status Authorize(Permission permission, std::string_view table) const;
-  // Authorizes the request, and finds the active table, in the cache if possible.
-  Async<Result<table::TablePtr>> Open(Permission permission, std::string name);
+  // Authorizes the request, and finds the active table, in the cache if possible. kInvalidArgument: the ARN is of
+  // another site, and the table here is no replica of that one.
+  Async<Result<table::TablePtr>> Open(Permission permission, std::string name_or_arn);
   // Whether an error of this code may come from a definition that Open has found, and that has changed since.
   Async<bool> MayBeOutdated(Errc code);
 

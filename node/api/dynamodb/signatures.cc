@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "node/api/auth/client_auth.h"
 #include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/operations/other_services.h"
 
 namespace dynamo::dynamodb {
 namespace {
@@ -48,7 +49,7 @@ Authorization ParseAuthorization(std::string_view header) {
   return parsed;
 }
 
-Status CheckTimeAndScope(std::string_view time, std::string_view scope, std::time_t now) {
+Status CheckTimeAndScope(std::string_view time, std::string_view scope, std::string_view service, std::time_t now) {
   std::tm parts{};
   const std::string text(time);
   const char* const end = strptime(text.c_str(), "%Y%m%dT%H%M%SZ", &parts);
@@ -59,9 +60,14 @@ Status CheckTimeAndScope(std::string_view time, std::string_view scope, std::tim
                   fmt::format("Signature {}: {} is more than 15 min. from {:%Y%m%dT%H%M%SZ}",
                               signed_at < now ? "expired" : "not yet current", time, fmt::gmtime(now)));
   }
-  if (scope.starts_with(time.substr(0, kDayBytes)) && scope.ends_with("/dynamodb/aws4_request")) return {};
-  return Refuse("InvalidSignatureException",
-                "Credential should be scoped to the date of the request and to the service 'dynamodb'.");
+  constexpr std::string_view kEnd = "/aws4_request";
+  if (scope.starts_with(time.substr(0, kDayBytes)) && scope.ends_with(kEnd)) {
+    scope.remove_suffix(kEnd.size());
+    if (scope.substr(scope.rfind('/') + 1) == service) return {};
+  }
+  return Refuse(
+      "InvalidSignatureException",
+      fmt::format("Credential should be scoped to the date of the request and to the service '{}'.", service));
 }
 
 void AppendCanonicalHeader(const HttpRequest& request, std::string_view name, std::string* out) {
@@ -79,7 +85,8 @@ void AppendCanonicalHeader(const HttpRequest& request, std::string_view name, st
 }
 
 // Without the hash of the body.
-Result<std::string> CanonicalHead(const HttpRequest& request, std::string_view signed_headers) {
+Result<std::string> CanonicalHead(const HttpRequest& request, std::string_view signed_headers,
+                                  std::string_view service) {
   std::string_view query = request.target();
   const std::string path = EncodeAwsPath(TakePart(&query, '?'));
   constexpr size_t kUsualBytes = 512;
@@ -97,7 +104,8 @@ Result<std::string> CanonicalHead(const HttpRequest& request, std::string_view s
     needed += name == "host" || name == "x-amz-date" || name == "x-amz-target";
     AppendCanonicalHeader(request, name, &canonical);
   }
-  if (needed != 3)
+  // STS has its operation in the body.
+  if (needed != (service == "sts" ? 2 : 3))
     return Refuse("IncompleteSignatureException", "SignedHeaders must have host, x-amz-date and x-amz-target");
   return std::move((canonical += '\n').append(signed_headers) += '\n');
 }
@@ -108,8 +116,7 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
   const std::string_view header = request[boost::beast::http::field::authorization];
   const Authorization given = ParseAuthorization(header);
   Caller caller{.host = ReplaceInvalidUtf8(std::string(request[boost::beast::http::field::host]))};
-  caller.names_region = IsRegionName(given.region);
-  if (caller.names_region) caller.region = given.region;
+  if (IsRegionName(given.region)) caller.region = given.region;
   if (env_->auth == nullptr) return caller;
   caller.user = env_->auth->UserOfAccessKey(given.key_id);
   if (caller.user == nullptr && env_->auth->is_closing()) return caller;
@@ -126,8 +133,10 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
     return Refuse("UnrecognizedClientException", "The security token included in the request is invalid.");
   const std::string_view time = request["x-amz-date"];
   const auto now = static_cast<std::time_t>(env_->redis->CorrectedWallTime() / 1'000'000);
-  if (Status current = CheckTimeAndScope(time, given.scope, now); !current) return Fail(std::move(current.error()));
-  Result<std::string> canonical = CanonicalHead(request, given.signed_headers);
+  const std::string_view service = ServiceOf(request);
+  if (Status current = CheckTimeAndScope(time, given.scope, service, now); !current)
+    return Fail(std::move(current.error()));
+  Result<std::string> canonical = CanonicalHead(request, given.signed_headers, service);
   if (!canonical) return Fail(std::move(canonical.error()));
   if (!has_body) return caller;
 

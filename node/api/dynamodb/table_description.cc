@@ -63,7 +63,7 @@ json::object ReplicaJson(const table::ListedReplica& replica, const table::Defin
   json::object out{
       {"RegionName", replica.site},
       {"ReplicaStatus", kStatuses[static_cast<size_t>(replica.phase)]},
-      {"ReplicaArn", fmt::format("arn:aws:dynamodb:{}:000000000000:table/{}", replica.site, definition.name)}};
+      {"ReplicaArn", fmt::format("arn:aws:dynamodb:{}:{}:table/{}", replica.site, kAccount, definition.name)}};
   if (replica.phase == table::ReplicaPhase::kStale)
     out["ReplicaStatusDescription"] = "The replica is stale, because it has lost changes. Delete it, and add it again.";
   return out;
@@ -88,13 +88,6 @@ void AddReplicas(const table::Definition& definition, json::object* out) {
   if (definition.replication->phase() == kStale) (*out)["TableStatus"] = "ARCHIVED";
 }
 
-// `key`: an ARN, an alias or an id.
-std::string ArnOfKey(const Request& request, std::string_view key) {
-  if (key.starts_with("arn:")) return std::string(key);
-  return fmt::format("arn:aws:kms:{}:000000000000:{}{}", request.caller->region,
-                     key.starts_with("alias/") ? "" : "key/", key);
-}
-
 void AddRestoreSummary(const Request& request, const table::Definition& definition, Parameter restore,
                        json::object* out) {
   // dynamoctl copies the settings of a table that it restores under another name.
@@ -112,6 +105,11 @@ void AddRestoreSummary(const Request& request, const table::Definition& definiti
 table::State StatusOf(const table::Definition& definition) {
   const bool leaves = definition.replication && definition.replication->phase() == table::ReplicaPhase::kLeaving;
   return leaves ? table::State::kDeleting : definition.state;
+}
+
+std::string ArnOfKey(std::string_view region, std::string_view key) {
+  if (key.starts_with("arn:")) return std::string(key);
+  return fmt::format("arn:aws:kms:{}:{}:{}{}", region, kAccount, key.starts_with("alias/") ? "" : "key/", key);
 }
 
 std::string UuidOf(uint64_t id) {
@@ -174,7 +172,7 @@ json::object DescriptionOf(const Request& request, const table::Definition& defi
   // A restore may have brought the table to volumes that are not encrypted.
   if (const Parameter key = settings["SSESpecification"]["KMSMasterKeyId"]; key && request.env->volumes_encrypted)
     out["SSEDescription"] = {
-        {"Status", "ENABLED"}, {"SSEType", "KMS"}, {"KMSMasterKeyArn", ArnOfKey(request, key.text())}};
+        {"Status", "ENABLED"}, {"SSEType", "KMS"}, {"KMSMasterKeyArn", ArnOfKey(request.OwnRegion(), key.text())}};
   if (settings["TableClass"]) out["TableClassSummary"].emplace_object()["TableClass"] = *settings["TableClass"];
   for (const table::Index& index : schema.indexes) {
     json::value& list = out[index.global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes"];

@@ -20,5 +20,7 @@ json::array KeySchemaJson(const table::KeySchema& key);
 const char* ViewTypeOf(const table::Stream& stream);
 // For the admin API.
 json::object TaskDescriptionOf(const table::Task& task, const table::Schema& schema);
+// `key`: an ARN, an alias or an id of KMS.
+std::string ArnOfKey(std::string_view region, std::string_view key);
 
 }  // namespace dynamo::dynamodb

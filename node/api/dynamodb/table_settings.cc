@@ -57,8 +57,16 @@ Status ApplyEncryption(Parameter request, json::value* settings) {
   if (given["SSEType"] && given["SSEType"].text() != "KMS")
     return InvalidValues("SSEType {} is not supported", given["SSEType"].text());
   if (key.text().size() > kKeyIdBytesMax) return InvalidValues("KMSMasterKeyId has more than 2048 characters");
-  ObjectIn(settings, "SSESpecification")["KMSMasterKeyId"] = key.text().empty() ? "alias/aws/dynamodb" : key.text();
+  ObjectIn(settings, "SSESpecification")["KMSMasterKeyId"] = key.text().empty() ? kDefaultKey : key.text();
   return {};
+}
+
+// The index of a global table may come from a site with the other billing mode.
+json::value InBillingModeOf(Parameter table, json::value index) {
+  json::object& members = index.get_object();
+  members.erase(IsProvisioned(table) ? "OnDemandThroughput" : "ProvisionedThroughput");
+  if (const Parameter units = table["ProvisionedThroughput"]) members.emplace("ProvisionedThroughput", *units);
+  return index;
 }
 
 }  // namespace
@@ -75,7 +83,9 @@ json::value SettingsOf(const table::Definition& definition) {
   };
   json::value settings = object_in(definition.settings);
   for (const table::Index& index : definition.schema.indexes) {
-    if (!index.settings.empty()) ObjectIn(&settings, "Indexes")[index.name] = object_in(index.settings);
+    if (index.settings.empty()) continue;
+    json::value own = InBillingModeOf(settings, object_in(index.settings));
+    ObjectIn(&settings, "Indexes")[index.name] = std::move(own);
   }
   return settings;
 }

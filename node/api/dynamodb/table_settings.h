@@ -13,6 +13,8 @@
 
 namespace dynamo::dynamodb {
 
+inline constexpr std::string_view kDefaultKey = "alias/aws/dynamodb";  // Of KMS.
+
 json::value SettingsOf(const table::Definition& definition);
 bool IsProvisioned(Parameter settings);
 inline bool IsProtected(Parameter settings) { return settings["DeletionProtectionEnabled"].flag(); }

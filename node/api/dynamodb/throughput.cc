@@ -12,9 +12,14 @@ namespace {
 constexpr double kBurstSeconds = 300, kFirstSecondsMin = 3;
 constexpr size_t kTablesMax = 4096;
 
-Error Exceeded(bool is_provisioned, bool of_index) {
-  const auto refusal = [](std::string_view type, const char* text) {
-    return Error{Errc::kOverloaded, text, Effect::kNone, Exception{type}};
+// `access`: "Read" or "Write".
+Error Exceeded(const table::Table& table, const table::Index* index, std::string_view access, bool is_provisioned) {
+  const bool of_index = index != nullptr && index->global;
+  const Throttling throttling{fmt::format("{}{}{}ThroughputExceeded", of_index ? "Index" : "Table", access,
+                                          is_provisioned ? "Provisioned" : "MaxOnDemand"),
+                              table.definition.name + (of_index ? "/index/" + index->name : "")};
+  const auto refusal = [&throttling](std::string_view type, const char* text) {
+    return Error{Errc::kOverloaded, text, Effect::kNone, Exception{.type = type, .throttling = throttling}};
   };
   if (!is_provisioned)
     return refusal("ThrottlingException",
@@ -65,7 +70,7 @@ Status Throughput::Admit(const table::Table& table, const table::Index* index, u
   const double age_seconds = static_cast<double>(now - std::min(now, table.definition.created_us)) / 1e6;
   limit.first_seconds = std::clamp(age_seconds, kFirstSecondsMin, kBurstSeconds);
   if (env_->rate_limits->Admit(limit, env_->clock->Now())) return {};
-  return Fail(Exceeded(Of(table).is_provisioned, index != nullptr && index->global));
+  return Fail(Exceeded(table, index, which == &Limits::reads ? "Read" : "Write", Of(table).is_provisioned));
 }
 
 Status Throughput::AdmitRead(const table::Table& table, const table::Index* index) {

@@ -208,11 +208,13 @@ class ProcedureRun {
 
     const std::string_view updated = write.kind != Kind::kUpdate ? "" : old->item.empty() ? write.item : old->item;
     Result<Item> next;
-    if (write.kind == Kind::kUpdate) next = Update(write.update, updated);
+    // As on AWS, an update that only removes leaves an absent item absent, whatever its paths are.
+    const bool stays_absent = old->item.empty() && write.update.OnlyRemoves();
+    if (write.kind == Kind::kUpdate && !stays_absent) next = Update(write.update, updated);
     if (write.kind == Kind::kCheck) next = Item(old->item);
     if (write.kind == Kind::kPut || write.kind == Kind::kRestore) next = std::move(write.item);
     if (!next) return Fail(std::move(next.error()));
-    if ((old->item.empty() && write.update.OnlyRemoves()) || (write.replayed && write.replayed->deletes)) next->clear();
+    if (write.replayed && write.replayed->deletes) next->clear();
 
     Item returned = Returned(write, old->item, *next);
     // A backup may have items that are older than an index.
@@ -352,6 +354,7 @@ class ProcedureRun {
     // Rule 22. The ten minutes of a claim begin with its first request.
     std::optional<WallMicros> since;
     if (there.home) {
+      view_->UseReserve();  // The claim takes no further space, and its transaction may have committed.
       begin.home = there.home;
       since = view_->Get(0).siblings.front().last_modified_us;
     }

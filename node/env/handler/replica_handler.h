@@ -5,6 +5,10 @@
 
 #include "node/env/handler/table_handler.h"
 
+namespace dynamo {
+struct Sites;
+}  // namespace dynamo
+
 namespace dynamo::table {
 
 struct NewReplica {
@@ -40,8 +44,8 @@ class ReplicaHandler {
   // As TableHandler::Replace, for a global table. All replicas follow a change of the indexes or of the TTL.
   virtual Async<Result<Definition>> Replace(TablePtr table, Definition next, TimePoint deadline) = 0;
 
-  // Whether the name is that of another site that may have replicas.
-  virtual bool IsOtherSite(const std::string& name) const = 0;
+  // Valid until the caller suspends. nullptr: the node has not joined a cluster.
+  virtual const Sites* sites() const = 0;
   // Returns what that site's SiteApi has returned. The table has a replica there.
   virtual Async<Result<Bytes>> RunAtSite(TablePtr table, SiteRequest request, TimePoint deadline) = 0;
   // Call it before the shard's thread starts.

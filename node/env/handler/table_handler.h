@@ -110,6 +110,8 @@ class TableHandler {
   virtual Async<Result<std::vector<Task>>> Tasks(TimePoint deadline) = 0;
   // An estimate that is up to ten minutes old. The first call returns zeros, and starts to count.
   virtual TableSize SizeOf(const TablePtr& table, uint64_t index_id) = 0;
+  // A new estimate of the table itself, from the items that can be read in half of the time until the deadline.
+  virtual Async<Result<TableSize>> EstimateSize(TablePtr table, TimePoint deadline) = 0;
 
   // These two draw the ids that are 0. kAlreadyExists: the name is in use. kTooLarge: there are too many tables.
   virtual Async<Result<Definition>> Create(Definition definition, TimePoint deadline) = 0;

@@ -191,8 +191,8 @@ Async<Result<Definition>> ReplicaChanges::Replace(TablePtr table, Definition nex
   co_return stored;
 }
 
-bool ReplicaChanges::IsOtherSite(const std::string& name) const {
-  return context_->shard->has_topology() && context_->shard->sites().Lists(kTablesType, name);
+const Sites* ReplicaChanges::sites() const {
+  return context_->shard->has_topology() ? &context_->shard->sites() : nullptr;
 }
 
 Async<Result<Bytes>> ReplicaChanges::RunAtSite(TablePtr table, SiteRequest request, TimePoint deadline) {

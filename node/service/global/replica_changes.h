@@ -14,7 +14,7 @@ class ReplicaChanges final : public ReplicaHandler {
   Async<Result<Definition>> Add(TablePtr table, NewReplica replica, TimePoint deadline) override;
   Async<Result<Definition>> Remove(TablePtr table, std::string site, TimePoint deadline) override;
   Async<Result<Definition>> Replace(TablePtr table, Definition next, TimePoint deadline) override;
-  bool IsOtherSite(const std::string& name) const override;
+  const Sites* sites() const override;
   Async<Result<Bytes>> RunAtSite(TablePtr table, SiteRequest request, TimePoint deadline) override;
   void SetApi(SiteApi api) override { context_->api = std::move(api); }
 

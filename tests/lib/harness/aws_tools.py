@@ -22,11 +22,11 @@ terraform {
   }
 }
 provider "aws" {
-  skip_credentials_validation = true
-  skip_metadata_api_check     = true
-  skip_requesting_account_id  = true
+  skip_metadata_api_check = true
   endpoints {
-    dynamodb = "%s"
+    dynamodb = "%(endpoint)s"
+    kms      = "%(endpoint)s"
+    sts      = "%(endpoint)s"
   }
 }
 """
@@ -58,6 +58,6 @@ def apply_definitions(resources: str, endpoint: str, home: str) -> None:
     """Fails unless the next plan is empty. `home` keeps the state for a later call."""
     client = Client("conda-forge opentofu", f"opentofu-{TOFU}-{PROVIDER}", [], make_tofu, lambda *_: [])
     installed = install_all([client])[client.name] / "env"
-    (pathlib.Path(home) / "main.tf").write_text(PREAMBLE % endpoint + resources)
+    (pathlib.Path(home) / "main.tf").write_text(PREAMBLE % {"endpoint": endpoint} + resources)
     for command in (("init", f"-plugin-dir={installed / 'plugins'}"), ("apply", "-auto-approve"), ("plan", "-detailed-exitcode")):
         run_tool([installed / "bin" / "tofu", *command, "-no-color", "-input=false"], endpoint, home)

@@ -53,6 +53,7 @@ def with_stream(name: str, shards: int, **key_types: str) -> Json:
 class TableClient:
     def __init__(self, host: str, sign: Callable[[dict[str, str], bytes], dict[str, str]] = lambda headers, _: headers, timeout: float = 60) -> None:
         self._sign = sign
+        self.last_headers = http.client.HTTPMessage()
         self._connection = http.client.HTTPConnection(host, DYNAMODB_PORT, timeout=timeout)
 
     def send(self, operation: str, request: Json) -> Json:
@@ -62,6 +63,7 @@ class TableClient:
         self._connection.request("POST", "/", sent, self._sign(headers, sent))
         response = self._connection.getresponse()
         body = response.read()
+        self.last_headers = response.headers
         assert response.getheader("x-amz-crc32") == str(zlib.crc32(body)), body
         answer: Json = json.loads(body or b"{}")
         if response.status != 200:

@@ -17,6 +17,9 @@ namespace {
 
 namespace json = boost::json;
 
+// For a node that does not name its region. No site can have this name, so it means the site that gets the request.
+constexpr char kRegionOfNoSite[] = "no_site";
+
 std::string Variable(const char* name, std::string_view otherwise) {
   const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): no other thread runs yet.
   return std::string(value == nullptr || Trimmed(value).empty() ? otherwise : Trimmed(value));
@@ -52,8 +55,8 @@ std::string RefusalText(int status, const json::value& refusal) {
                      status == 413 ? "the request is too large for a proxy" : "without an answer of the DynamoDB API");
 }
 
-// An emulator or the old server often has the usual port on the node's host.
-Status CheckPortIsOfNode(const Settings& settings, const TableAddress& address) {
+// Also checks that the port is the node's: an emulator or the old server often has the usual port on the node's host.
+Result<std::string> RegionOfNode(const Settings& settings, const TableAddress& address) {
   constexpr size_t kHealthBytesMax = 1u << 20;
   const auto refuse = [](Errc code, const std::string& why) {
     return Fail(code, why + "; specify the node's DynamoDB port with --dynamodb-port");
@@ -73,7 +76,10 @@ Status CheckPortIsOfNode(const Settings& settings, const TableAddress& address) 
   }
   // Without the user: basic authentication would send the secret of the access key.
   ObjectClient node({settings.http.url, address.tls});
-  if (!node.IsOfAnotherCluster(name, StringIn(health, "nodeID"))) return {};
+  if (!node.IsOfAnotherCluster(name, StringIn(health, "nodeID"))) {
+    const std::string region = StringIn(health, "region");
+    return region.empty() ? kRegionOfNoSite : region;
+  }
   return refuse(Errc::kInvalidArgument, fmt::format("{} belongs to the node {} of another cluster than --http {}", port,
                                                     name, settings.http.url));
 }
@@ -132,8 +138,10 @@ Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std
   if (!address) return address;
   address->keys.session_token.clear();
   address->key_options = "--user and --password-file";
-  if (Status ours = retries->Run([&] { return CheckPortIsOfNode(settings, *address); }); !ours)
-    return Fail(std::move(ours.error()));
+  // AWS_REGION is meant for the source of an import, and may be the name of another site.
+  Result<std::string> region = retries->Run([&] { return RegionOfNode(settings, *address); });
+  if (!region) return Fail(std::move(region.error()));
+  address->region = *std::move(region);
   return address;
 }
 

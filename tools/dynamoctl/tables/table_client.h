@@ -29,7 +29,8 @@ struct TableAddress {
 
 // The keys are the user and password of `with`, or else those of AWS's variables.
 Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::string table);
-// At the node that --http names. kInvalidArgument: another server, or a node of another cluster, has that port.
+// At the node that --http names, in its region. kInvalidArgument: another server, or a node of another cluster, has
+// that port.
 Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std::string table, Retries* retries);
 
 class TableClient {

@@ -63,7 +63,11 @@ Result<BackupName> ReadBackupArn(std::string_view arn) {
   return BackupName{std::string(resource.substr(0, end)), std::string(resource.substr(end + kBackupInArn.size()))};
 }
 
+// The id identifies a backup, so the region matters only if this site lacks the backup.
 tl::unexpected<Error> BackupNotFound(const Request& request, std::string_view why = "") {
+  if (const std::string_view region = RegionOfArn(request["BackupArn"].text());
+      why.empty() && request.regions().IsElsewhere(region))
+    return request.regions().Misdirected("ARN", region);
   return Refuse("BackupNotFoundException", fmt::format("Backup not found: {}{}", request["BackupArn"].text(), why));
 }
 
@@ -285,8 +289,11 @@ Async<Answer> CreateBackup(Request* request) {
     co_return Refuse("TableInUseException", "Table is being created or deleted: " + request->table_name());
   const Result<LogStatus> log = co_await request->env->recovery->ReadLog();
   if (Status current = log.and_then(CheckLog); !current) co_return Fail(std::move(current.error()));
-  const Result<Pin> pin = co_await request->env->recovery->CreatePin(std::string((*request)["BackupName"].text()),
-                                                                     *table, request->tables->SizeOf(*table, 0));
+  // The backup keeps these figures for good, and those of DescribeTable may be old or not known yet.
+  const Result<table::TableSize> size = co_await request->tables->EstimateSize(*table, request->deadline);
+  if (!size) co_return size.error().code == Errc::kNotFound ? TableNotFound(request->table_name()) : Fail(size.error());
+  const Result<Pin> pin =
+      co_await request->env->recovery->CreatePin(std::string((*request)["BackupName"].text()), *table, *size);
   if (pin) co_return Wrapped("BackupDetails", BackupDetailsOf(*request, *pin));
   switch (pin.error().code) {
     case Errc::kConflict: co_return Refuse("ContinuousBackupsUnavailableException", pin.error().message);

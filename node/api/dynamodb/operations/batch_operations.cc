@@ -69,8 +69,8 @@ Async<Result<std::vector<TableBatch>>> ReadBatch(Request* request, bool writes) 
   if (Status read = ReadProjections(&batches); !read) co_return Fail(std::move(read.error()));
   std::set<std::optional<table::KeyName>> names;
   for (TableBatch& batch : batches) {
-    const auto table = co_await request->Open(writes ? Permission::kWriteItems : Permission::kReadItems,
-                                              std::string(TableNameIn(batch.name)));
+    const auto table =
+        co_await request->Open(writes ? Permission::kWriteItems : Permission::kReadItems, std::string(batch.name));
     if (!table) co_return Fail(table.error());
     batch.table = *table;
     for (const json::value& entry : batch.entries) {
@@ -121,8 +121,8 @@ Async<Result<table::Written>> WriteOfBatch(Request* request, table::TablePtr tab
 }
 
 // Another table may have the name by now. Repeating the whole batch would write the items of other tables twice.
-Async<Result<table::Written>> WriteToSuccessor(Request* request, table::TablePtr deleted, Parameter entry) {
-  const Result<table::TablePtr> table = co_await request->Open(Permission::kWriteItems, deleted->definition.name);
+Async<Result<table::Written>> WriteToSuccessor(Request* request, std::string name_or_arn, Parameter entry) {
+  const Result<table::TablePtr> table = co_await request->Open(Permission::kWriteItems, std::move(name_or_arn));
   if (!table) co_return Fail(table.error());
   Result<table::Item> item = ItemOfEntry(**table, entry, /*writes=*/true);
   if (!item) co_return Fail(std::move(item.error()));
@@ -187,7 +187,7 @@ Async<Answer> BatchWriteItem(Request* request) {
   for (TableBatch& batch : *batches) {
     for (const json::value& entry : batch.entries) {
       if (!*result && result->error().code == Errc::kNotFound)
-        *result = co_await WriteToSuccessor(request, batch.table, entry);
+        *result = co_await WriteToSuccessor(request, std::string(batch.name), entry);
       if (const Result<table::Written> written = Succeeded(std::move(*result++))) {
         figures.Of(batch.name).Add(*written);
       } else {

@@ -93,7 +93,7 @@ Async<Result<table::Got>> GetAlone(Request* request, table::TableGet get) {
 Async<Answer> ChangeItem(Request* request) {
   Result<table::WriteItem> write = ReadWrite(request->operation, request->body, request->members);
   if (!write) co_return Detected(std::move(write.error()));
-  const Result<table::TablePtr> table = co_await request->Open(Permission::kWriteItems, request->table_name());
+  const Result<table::TablePtr> table = co_await request->Open(Permission::kWriteItems, request->table_as_given());
   if (!table) co_return Fail(table.error());
 
   std::string out = "{";
@@ -114,7 +114,7 @@ Async<Answer> GetItem(Request* request) {
   if (!key) co_return Fail(key.error());
   Result<Expressions> expressions = ReadExpressions(request->body, request->members);
   if (!expressions) co_return Fail(std::move(expressions.error()));
-  const Result<table::TablePtr> table = co_await request->Open(Permission::kReadItems, request->table_name());
+  const Result<table::TablePtr> table = co_await request->Open(Permission::kReadItems, request->table_as_given());
   if (!table) co_return Fail(table.error());
 
   table::TableGet call{*table, *std::move(key), std::move(expressions->projection.paths)};

@@ -161,7 +161,7 @@ Async<Answer> ReadItems(Request* request) {
     co_return Invalid("Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.");
   if (!expressions) co_return Fail(std::move(expressions.error()));
   if (Status valid = CheckSegments(*request); !valid && !IsQuery(*request)) co_return Fail(std::move(valid.error()));
-  const Result<table::TablePtr> table = co_await request->Open(Permission::kReadItems, request->table_name());
+  const Result<table::TablePtr> table = co_await request->Open(Permission::kReadItems, request->table_as_given());
   if (!table) co_return Fail(table.error());
   Result<table::PageRequest> plan = PlanPage(*request, **table, *std::move(expressions));
   if (!plan) co_return Fail(std::move(plan.error()));

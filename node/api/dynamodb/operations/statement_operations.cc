@@ -76,11 +76,11 @@ bool MixesReadsAndWrites(const std::vector<Result<Statement>>& statements) {
 }
 
 Async<Result<table::TablePtr>> OpenTableOf(Request* request, const Statement& statement) {
-  const std::string name(TableNameIn(statement.table));
+  const std::string_view name = TableNameIn(statement.table);
   return request->Open(IsSelect(statement)                          ? Permission::kReadItems
                        : statement.kind == Statement::Kind::kExists ? request->PermissionToCheck(name)
                                                                     : Permission::kWriteItems,
-                       name);
+                       statement.table);
 }
 
 // ---- One item

@@ -56,6 +56,20 @@ std::string IteratorAt(const Request& request, table::ShardCursor cursor) {
   return TokenOf(ShardIterator{std::move(cursor), request.now()});
 }
 
+// A client that signs for another site gets that site's stream from DescribeTable. But as it reads the items of the
+// replica here, it reads the stream of this replica too.
+Async<Result<table::StreamEntry>> LoadStreamOfStandIn(Request* request, std::string name, std::string region) {
+  const Regions regions = request->regions();
+  if (region != request->caller->region) co_return regions.Misdirected("ARN", region);
+  const Result<table::TablePtr> table = co_await request->tables->Load(name, request->deadline);
+  if (!table && table.error().code != Errc::kNotFound) co_return Fail(table.error());
+  if (!table || !regions.StandsIn((*table)->definition, region)) co_return regions.Misdirected("ARN", region);
+  const StreamName own{std::move(name), (*table)->definition.latest_stream_label};
+  if (own.label.empty()) co_return regions.Misdirected("ARN", region);
+  co_return co_await request->tables->LoadStream(own.text(), request->deadline);
+}
+
+// The label identifies a stream, so the region matters only if this site lacks the stream.
 Async<Result<table::StreamEntry>> LoadNamedStream(Request* request, bool reads) {
   const std::string_view arn = (*request)["StreamArn"].text();
   const Result<StreamName> name = StreamNameIn(arn);
@@ -65,8 +79,10 @@ Async<Result<table::StreamEntry>> LoadNamedStream(Request* request, bool reads) 
       co_return Fail(std::move(allowed.error()));
   }
   Result<table::StreamEntry> entry = co_await request->tables->LoadStream(name->text(), request->deadline);
-  if (!entry && entry.error().code == Errc::kNotFound)
-    entry.error().message += fmt::format(": Stream: {} not found", arn);
+  if (entry || entry.error().code != Errc::kNotFound) co_return entry;
+  if (const std::string_view region = RegionOfArn(arn); request->regions().IsElsewhere(region))
+    co_return co_await LoadStreamOfStandIn(request, name->table, std::string(region));
+  entry.error().message += fmt::format(": Stream: {} not found", arn);
   co_return entry;
 }
 
@@ -132,7 +148,7 @@ void WriteRecord(const Request& request, const table::Stream& stream, uint32_t s
                       record.event == kInsert   ? "INSERT"
                       : record.event == kModify ? "MODIFY"
                                                 : "REMOVE");
-  WriteString(request.caller->region, Member("awsRegion", out));
+  WriteString(request.OwnRegion(), Member("awsRegion", out));
   if (record.event == kExpire)
     *Member("userIdentity", out) += R"({"Type":"Service","PrincipalId":"dynamodb.amazonaws.com"})";
   *Member("dynamodb", out) +=

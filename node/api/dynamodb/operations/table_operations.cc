@@ -6,6 +6,7 @@
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/operations.h"
 #include "node/api/dynamodb/recovery/recovery_window.h"
+#include "node/api/dynamodb/regions/other_regions.h"
 #include "node/api/dynamodb/table_changes.h"
 #include "node/api/dynamodb/table_description.h"
 #include "node/api/dynamodb/table_settings.h"
@@ -52,6 +53,14 @@ Async<Result<table::Definition>> ChangeReplicas(Request* request) {
   if (!added && added.error().code == Errc::kTooLarge)
     co_return Refuse("LimitExceededException", added.error().message);
   co_return added;
+}
+
+// The items of a global table are on the volumes of all its sites.
+Async<Status> CheckMayEncrypt(Request* request) {
+  if (!AsksForEncryption((*request)["SSESpecification"])) co_return Status{};
+  const Result<table::TablePtr> table = co_await LoadNamed(request, /*manages=*/true);
+  if (!table) co_return Fail(table.error());
+  co_return co_await CheckReplicasAreEncrypted(request, *table);
 }
 
 Status MarkDeleted(const Request* request, table::Definition* definition, json::value* settings) {
@@ -156,6 +165,7 @@ Async<Answer> UpdateTable(Request* request) {
     co_return Fail(std::move(may.error()));
   if (Status valid = CheckTableUpdate(request->body); !valid) co_return Fail(std::move(valid.error()));
   if ((*request)["ReplicaUpdates"]) co_return Described(*request, co_await ChangeReplicas(request));
+  if (Status may = co_await CheckMayEncrypt(request); !may) co_return Fail(std::move(may.error()));
   co_return Described(
       *request, co_await ChangeDefinition(request, std::bind_front(UpdateDefinition, request->body, request->now())));
 }

@@ -189,10 +189,10 @@ Async<Answer> TransactWriteItems(Request* request) {
     for (const table::Expression* expression : {&write->condition, &write->update}) {
       if (Status held = request->HoldExpression(*expression); !held) co_return Fail(std::move(held.error()));
     }
-    const std::string name(TableNameIn(entry[action.name]["TableName"].text()));
-    const auto table = co_await request->Open(
-        write->kind == table::WriteItem::Kind::kCheck ? request->PermissionToCheck(name) : Permission::kWriteItems,
-        name);
+    const std::string_view given = entry[action.name]["TableName"].text();
+    const bool only_checks = write->kind == table::WriteItem::Kind::kCheck;
+    const Permission needed = only_checks ? request->PermissionToCheck(TableNameIn(given)) : Permission::kWriteItems;
+    const auto table = co_await request->Open(needed, std::string(given));
     if (!table) co_return Fail(table.error());
     writes.push_back({*table, *std::move(write)});
     if (writes.back().write.item.size() > kSmallItemBytes) co_await request->env->scope->Yield();
@@ -208,8 +208,7 @@ Async<Answer> TransactGetItems(Request* request) {
     Result<Expressions> expressions = ReadExpressions(entry["Get"], shapes::kOfGet);
     if (!expressions) co_return Fail(std::move(expressions.error()));
     if (Status held = request->HoldPaths(expressions->projection.paths); !held) co_return Fail(std::move(held.error()));
-    const auto table =
-        co_await request->Open(Permission::kReadItems, std::string(TableNameIn(entry["Get"]["TableName"].text())));
+    const auto table = co_await request->Open(Permission::kReadItems, std::string(entry["Get"]["TableName"].text()));
     if (!table) co_return Fail(table.error());
     gets.push_back({*table, *std::move(key), std::move(expressions->projection.paths)});
   }

@@ -72,23 +72,30 @@ Async<Result<TableSizes::Estimate>> TableSizes::Count(Question question) {
   if (!turn) co_return Fail(turn.error());
   const Result<TablePtr> table = co_await catalog_->FindById(question.table_id, kNoDeadline);
   if (!table) co_return Fail(table.error());
-  const Schema& schema = (*table)->schema();
-  const Index* const index = schema.IndexWithId(question.index_id);
-  if (index == nullptr && question.index_id != 0) co_return Fail(NoSuchTable());
-  PageRequest request{(*table)->layout.Segment(schema, index), {.index_id = question.index_id, .only_counts = true}};
+  const Result<TableSize> size = co_await Sample(*table, question.index_id, kNoDeadline);
+  if (!size) co_return Fail(size.error());
+  co_return Estimate{*size, shard_->Now() + kEstimateValidFor};
+}
+
+Async<Result<TableSize>> TableSizes::Sample(TablePtr table, uint64_t index_id, TimePoint deadline) {
+  const Schema& schema = table->schema();
+  const Index* const index = schema.IndexWithId(index_id);
+  if (index == nullptr && index_id != 0) co_return Fail(NoSuchTable());
+  const bool is_background = deadline == kNoDeadline;
+  const TimePoint ends = is_background ? kNoDeadline : shard_->Now() + (deadline - shard_->Now()) / 2;
+  PageRequest request{table->layout.Segment(schema, index), {.index_id = index_id, .only_counts = true}};
   for (TableSize counted;;) {
     request.limit = kCountedItemsMax + 1 - counted.items;
-    const Result<ItemPage> page = co_await ReadPage(catalog_, *table, request, catalog_->calls()->NewDeadline());
+    const Result<ItemPage> page = co_await ReadPage(catalog_, table, request, catalog_->calls()->NewDeadline());
     if (!page) co_return Fail(page.error());
     const std::optional<Bytes>& through = page->selected.through;
     counted = {counted.items + page->selected.scanned, counted.bytes + page->selected.size};
-    if (!through || counted.items > kCountedItemsMax || counted.bytes > kCountedBytesMax) {
+    if (!through || counted.items > kCountedItemsMax || counted.bytes > kCountedBytesMax || shard_->Now() >= ends) {
       const uint64_t prefixes = through ? PrefixOfKey(*through) + 1 : kPrefixes;
-      co_return Estimate{{counted.items * kPrefixes / prefixes, counted.bytes * kPrefixes / prefixes},
-                         shard_->Now() + kEstimateValidFor};
+      co_return TableSize{counted.items * kPrefixes / prefixes, counted.bytes * kPrefixes / prefixes};
     }
     request.range.KeepAfter(*through);
-    co_await shard_->background_admission.Spend(page->selected.size);
+    if (is_background) co_await shard_->background_admission.Spend(page->selected.size);
   }
 }
 

@@ -18,6 +18,8 @@ class TableSizes {
   TableSize Of(const TablePtr& table, uint64_t index_id);
   // The procedure at the catalog's leader. It reads no object, and begins a count if one is due.
   consistent::Reply Answer(std::string_view question);
+  // Counts at this node, as TableHandler::EstimateSize. Without a deadline, the count is background work.
+  Async<Result<TableSize>> Sample(TablePtr table, uint64_t index_id, TimePoint deadline);
 
  private:
   static constexpr size_t kWaitingMax = 256;

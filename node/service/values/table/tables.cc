@@ -262,6 +262,10 @@ Async<Result<std::vector<Task>>> Tables::Tasks(TimePoint deadline) {
 
 TableSize Tables::SizeOf(const TablePtr& table, uint64_t index_id) { return parts_->sizes.Of(table, index_id); }
 
+Async<Result<TableSize>> Tables::EstimateSize(TablePtr table, TimePoint deadline) {
+  return parts_->sizes.Sample(std::move(table), /*index_id=*/0, deadline);
+}
+
 void Tables::DrawIds(Schema* schema) {
   if (schema->id == 0) schema->id = shard_->env.random->Secret() | 1;
   if (schema->stream && schema->stream->id == 0) schema->stream->id = shard_->env.random->Secret() | 1;

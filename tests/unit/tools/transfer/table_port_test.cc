@@ -33,6 +33,7 @@ class TablePortTest : public ::testing::Test {
     });
     port_.server.Post("/", [this](const httplib::Request& in, httplib::Response& out) {
       ++posts_;
+      EXPECT_THAT(in.get_header_value("Authorization"), HasSubstr(scope_));
       const std::string answer =
           in.get_header_value("x-amz-target") == denied_ ? R"({"__type":"a#AccessDeniedException"})" : answer_;
       out.status = answer.find("__type") == std::string::npos ? 200 : 400;
@@ -55,6 +56,7 @@ class TablePortTest : public ::testing::Test {
 
   int status_ = 200;
   std::string denied_;  // An operation.
+  std::string scope_;   // That each signature must have.
   std::string health_ = R"({"healthy":true,"node":"a","nodeID":"1"})";
   std::string answer_ = R"({"__type":"a#UnrecognizedClientException","message":"The security token is invalid."})";
   std::atomic<int> posts_ = 0, unavailable_ = 0;
@@ -89,6 +91,15 @@ TEST_F(TablePortTest, AcceptsTheNodeAndAnotherMemberOnceTheyServe) {
     unavailable_ = 1;
     EXPECT_THAT(Export().err, HasSubstr("DescribeTable")) << health;
   }
+  EXPECT_EQ(posts_, 2);
+}
+
+TEST_F(TablePortTest, SignsForTheSiteOfTheNodeOrForNone) {
+  scope_ = "/no_site/dynamodb/";
+  Export();
+  health_ = R"({"healthy":true,"node":"a","nodeID":"1","region":"eu-west-1"})";
+  scope_ = "/eu-west-1/dynamodb/";
+  Export();
   EXPECT_EQ(posts_, 2);
 }
 
