@@ -169,6 +169,17 @@ class Usage(unittest.TestCase):
         self.assertIn("overload", bench.stdout + bench.stderr)
         self.assertGreater(self.total('dynamo_user_refusals_total{user="slow"}'), 40)
 
+    def test_info_counts_no_keys_for_a_user_above_its_limit(self) -> None:
+        redis = Client(ADDRESSES[0])
+        redis.call(b"AUTH", b"monitor", SECRET.encode())
+        for _ in range(50):
+            self.assertIn(b"redis_version", redis.call(b"INFO", b"server"))
+        self.assertNotIn(b"keyspace_count_failed", redis.call(b"INFO", b"keyspace"))
+        last = redis.run([[b"INFO"]] * 50)[-1]
+        self.assertIn(b"redis_version", last)
+        self.assertIn(b"keyspace_count_failed:1", last)
+        self.assertRegex(redis.call(b"GET", b"limited"), b"^-TRYAGAIN ")
+
     def test_a_refused_pipeline_does_not_invite_its_repetition(self) -> None:
         redis = Client(ADDRESSES[0])
         redis.call(b"AUTH", b"busy", SECRET.encode())
@@ -225,20 +236,26 @@ class Usage(unittest.TestCase):
         index = {"IndexName": "by-tag", "KeySchema": key_schema("tag"), "Projection": {"ProjectionType": "ALL"}} | units(1000, 1)
         client.call("CreateTable", **named, KeySchema=key_schema("p"), AttributeDefinitions=attribute_definitions(p="S", tag="S"),
                     GlobalSecondaryIndexes=[index], **units(1, 1000))  # fmt: skip
+        arn = client.call("DescribeTable", **named)["Table"]["TableArn"]
         put = named | {"Item": key | {"tag": {"S": "t"}, "text": text}}
         client.call("PutItem", **put)
         for operation, request in (("PutItem", put), ("TransactWriteItems", {"TransactItems": [{"Put": put}]})):
             refusal = client.send(operation, request)
             self.assertEqual(refusal["error"], "ProvisionedThroughputExceededException")
             self.assertIn("global secondary indexes", refusal["message"])
+            self.assertEqual(refusal["ThrottlingReasons"], [{"reason": "IndexWriteProvisionedThroughputExceeded", "resource": f"{arn}/index/by-tag"}])
         client.call("GetItem", **named, Key=key, ConsistentRead=True)
-        self.assertEqual(client.send("Scan", named)["error"], "ProvisionedThroughputExceededException")
+        refusal = client.send("Scan", named)
+        self.assertEqual(refusal["error"], "ProvisionedThroughputExceededException")
+        self.assertEqual(refusal["ThrottlingReasons"], [{"reason": "TableReadProvisionedThroughputExceeded", "resource": arn}])
         client.call("Scan", **named, IndexName="by-tag")
         client.call("UpdateTable", **named, BillingMode="PAY_PER_REQUEST", OnDemandThroughput={"MaxWriteRequestUnits": 1})
         client.call("Scan", **named)
         puts = [{"PutRequest": {"Item": {"p": {"S": str(number)}, "text": text}}} for number in range(25)]
         self.assertGreater(len(client.call("BatchWriteItem", RequestItems={self.name: puts})["UnprocessedItems"][self.name]), 10)
-        self.assertEqual(client.send("PutItem", put)["error"], "ThrottlingException")
+        refusal = client.send("PutItem", put)
+        self.assertEqual(refusal["error"], "ThrottlingException")
+        self.assertEqual(refusal["throttlingReasons"], [{"reason": "TableWriteMaxOnDemandThroughputExceeded", "resource": arn}])
 
     def test_slowlog_shows_a_long_script_to_who_may_list_its_keys(self) -> None:
         writer, reader = Client(ADDRESSES[0]), Client(ADDRESSES[0])
@@ -276,7 +293,8 @@ def main() -> int:
         slow = user("slow", "read") | {"password_hash": hashed, "limits": {"requests_per_second": 1}}
         slow["grants"] += grants
         narrow = {"name": "narrow", "password_hash": hashed, "grants": grants, "limits": {"bytes_per_second": 100}}
-        users += [narrow | {"name": name, "limits": {"requests_per_second": rate}} for name, rate in (("busy", 1000), ("importer", 300))]
+        rates = {"busy": 1000, "importer": 300, "monitor": 1}
+        users += [narrow | {"name": name, "limits": {"requests_per_second": rate}} for name, rate in rates.items()]
         require_signatures(Usage.cluster, *users, everything, slow, narrow)
         return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1
 

@@ -62,6 +62,9 @@ struct RedisPeer {
 };
 
 // A command of a client on its way to the reply.
+// Whether INFO may count the keys. For a user above a limit, it shows the last counts.
+enum class KeyCounting : uint8_t { kAllowed, kAboveLimit };
+
 struct RedisRequest {
   const redis::CommandType* type = nullptr;  // nullptr: there is no such command.
   redis::Command words;
@@ -72,6 +75,7 @@ struct RedisRequest {
   bool step_too_large = false;  // The step of its first key has passed a limit, and has changed nothing.
   // The text of an EVAL that is stored in its turn among the SCRIPT commands of its transaction.
   std::optional<Bytes> script_to_remember = std::nullopt;
+  KeyCounting key_counting = KeyCounting::kAllowed;
 };
 
 // The key that a client watches, and its version then.

@@ -206,7 +206,8 @@ Async<redis::Reply> RunWithoutKey(RedisClient* client, redis::Command words) {
   co_return std::move(results->replies.front());
 }
 
-Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* type, redis::Command words) {
+Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* type, redis::Command words,
+                                 KeyCounting counting) {
   namespace command = redis_command;
   if (!type->of_session()) co_return co_await RunWithoutKey(client, std::move(words));
   switch (std::get<SessionCommand>(type->run)) {
@@ -225,7 +226,7 @@ Async<redis::Reply> RunInSession(RedisClient* client, const redis::CommandType* 
     case SessionCommand::kFlushDb:
       co_return co_await command::Flush(client, std::move(words), std::vector(1, client->database));
     case SessionCommand::kHello: co_return co_await command::Hello(client, std::move(words));
-    case SessionCommand::kInfo: co_return co_await command::Info(client, std::move(words));
+    case SessionCommand::kInfo: co_return co_await command::Info(client, std::move(words), counting);
     case SessionCommand::kKeys: co_return co_await command::Keys(client, std::move(words));
     case SessionCommand::kRandomKey: co_return co_await command::RandomKey(client);
     case SessionCommand::kRename: co_return co_await command::Rename(client, std::move(words));
@@ -266,7 +267,8 @@ redis::Reply Budgeted(RedisClient* client, redis::Reply reply) {
 }
 
 Async<> RunAlone(RedisClient* client, RedisRequest* request) {
-  request->reply = Budgeted(client, co_await RunInSession(client, request->type, std::move(request->words)));
+  request->reply =
+      Budgeted(client, co_await RunInSession(client, request->type, std::move(request->words), request->key_counting));
   // A transaction can have many of them.
   co_await client->env->scope->Yield();
 }

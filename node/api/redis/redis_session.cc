@@ -83,8 +83,10 @@ bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& reques
 
 bool UsesTheStore(const RedisRequest& request) {
   const redis::CommandType* const type = request.type;
-  return type != nullptr && (!request.keys.empty() || type->rights != 0 || type->Is(redis::SessionCommand::kEval) ||
-                             type->Is(redis::SessionCommand::kScript));
+  if (type == nullptr) return false;
+  if (type->Is(redis::SessionCommand::kInfo)) return redis_command::InfoCountsKeys(request.words);
+  return !request.keys.empty() || type->rights != 0 || type->Is(redis::SessionCommand::kEval) ||
+         type->Is(redis::SessionCommand::kScript);
 }
 
 size_t BytesOfWords(const RedisRequest& request) {
@@ -211,6 +213,11 @@ void RedisSession::CheckLimits(RedisRequest* request) {
   const auto user = client_.user ? client_.env->auth->UserOf(*client_.user) : nullptr;
   if (follows_ == kRefused && client_.env->clock->Now() >= refusal_ends_) follows_ = kNothing;
   const Status admitted = client_.peer.admit(user.get(), {writes, count, follows_});
+  // Clients send INFO when they connect, and give up if it fails.
+  if (request->type->Is(redis::SessionCommand::kInfo)) {
+    if (!admitted) request->key_counting = KeyCounting::kAboveLimit;
+    return;
+  }
   if (admitted) {
     const bool has_limits = user && (user->limits.requests_per_second != 0 || user->limits.bytes_per_second != 0);
     follows_ = has_limits ? kAdmitted : kNothing;

@@ -31,7 +31,8 @@ Async<redis::Reply> Watch(RedisClient* client, redis::Command command);
 redis::Reply Cluster(const RedisClient& client, const redis::Command& command);
 redis::Reply Config(const RedisClient& client, const redis::Command& command);
 redis::Reply ListCommands(const redis::Command& command, bool with_cluster);
-Async<redis::Reply> Info(RedisClient* client, redis::Command command);
+Async<redis::Reply> Info(RedisClient* client, redis::Command command, KeyCounting counting);
+bool InfoCountsKeys(const redis::Command& command);
 Async<redis::Reply> Script(RedisClient* client, redis::Command command);
 
 // ---- redis_slow_log.cc

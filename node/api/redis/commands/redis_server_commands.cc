@@ -154,33 +154,47 @@ Async<std::string> LinesOfStaleReads(const RedisClient* client) {
 
 // Of the databases that the user may list. INFO also serves as a sign of life, so it succeeds even if counting fails.
 // Tools take only names that begin with "db" for databases.
-Async<std::string> LinesOfKeyspace(RedisClient* client) {
-  const auto counts = co_await client->shard->key_counts.Get(client->env);
+Async<std::string> LinesOfKeyspace(RedisClient* client, KeyCounting counting) {
+  bool is_counted = false;
+  if (counting == KeyCounting::kAllowed) is_counted = (co_await client->shard->key_counts.Get(client->env)).has_value();
   std::string lines;
   for (const auto& [database, keys] : client->shard->key_counts.last()) {
     if (keys == 0 || (client->DeniedIn(database) & redis::kMayList) != 0) continue;
     lines += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", database, keys);
   }
-  if (!counts) lines += "keyspace_count_failed:1\r\n";
+  if (!is_counted) lines += "keyspace_count_failed:1\r\n";
   if (std::exchange(client->listed_in_part, false) || client->shard->key_counts.no_majority())
     lines += "keyspace_no_majority:1\r\n";
   co_return lines;
 }
 
+bool NamesSection(const redis::Command& info, std::string_view name) {
+  return std::any_of(info.begin() + 1, info.end(), [&](const Bytes& word) { return SameWord(word, name); });
+}
+
+bool AsksForAllSections(const redis::Command& info) {
+  return NamesSection(info, "all") || NamesSection(info, "everything");
+}
+
+bool AsksForUsualSections(const redis::Command& info) {
+  return info.size() == 1 || NamesSection(info, "default") || AsksForAllSections(info);
+}
+
 }  // namespace
 
-Async<Reply> Info(RedisClient* client, redis::Command command) {
-  const auto names = [&command](std::string_view name) {
-    return std::any_of(command.begin() + 1, command.end(), [&](const Bytes& word) { return SameWord(word, name); });
-  };
-  const bool all = names("all") || names("everything"), usual = all || command.size() == 1 || names("default");
+bool InfoCountsKeys(const redis::Command& command) {
+  return AsksForUsualSections(command) || NamesSection(command, "keyspace");
+}
+
+Async<Reply> Info(RedisClient* client, redis::Command command, KeyCounting counting) {
+  const bool all = AsksForAllSections(command), usual = AsksForUsualSections(command);
   std::string stale_reads;
-  if (usual || names("replication")) stale_reads = co_await LinesOfStaleReads(client);
+  if (usual || NamesSection(command, "replication")) stale_reads = co_await LinesOfStaleReads(client);
   std::vector<InfoSection> sections = SectionsOf(*client, stale_reads);
-  if (usual || names("keyspace")) sections.push_back({"Keyspace", co_await LinesOfKeyspace(client)});
+  if (InfoCountsKeys(command)) sections.push_back({"Keyspace", co_await LinesOfKeyspace(client, counting)});
   std::string text;
   for (const InfoSection& section : sections) {
-    if (!(section.by_default ? usual : all) && !names(section.name)) continue;
+    if (!(section.by_default ? usual : all) && !NamesSection(command, section.name)) continue;
     text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section.name, section.lines);
   }
   co_return Reply::Verbatim(text);
