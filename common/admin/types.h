@@ -409,9 +409,11 @@ struct Repair {
   std::string state;  // "running", "done".
   uint64_t exchanges = 0, exchanges_done = 0, exchanges_failed = 0;
   uint64_t leaves_differing = 0, keys_repaired = 0, keys_failed = 0;
+  uint64_t began_ms = 0, ended_ms = 0;  // Since 1970. 0: not yet.
 
   void Visit(auto& v) {
     v("id", id), v("type", type), v("state", state), v("exchanges", exchanges);
+    v("beganMs", began_ms), v("endedMs", ended_ms);
     v("exchangesDone", exchanges_done), v("exchangesFailed", exchanges_failed);
     v("leavesDiffering", leaves_differing), v("keysRepaired", keys_repaired), v("keysFailed", keys_failed);
   }
@@ -470,11 +472,15 @@ struct Backup {
   std::vector<std::string> notes;  // What a restore has switched off or on in the tables.
   // Ids of backups. Those in use were not deleted, because they are being restored or verified.
   std::vector<std::string> deleted, in_use;
-  bool dry_run = false;  // A restore that only counts.
-  uint64_t cut_ms = 0;   // The tables are as they were at this time since 1970. 0: they are not one cut.
+  bool dry_run = false;                 // A restore that only counts.
+  uint64_t cut_ms = 0;                  // The tables are as they were at this time since 1970. 0: they are not one cut.
+  uint64_t began_ms = 0, ended_ms = 0;  // Since 1970. 0: not yet.
+  std::string bucket_type, bucket, key, as;  // As in BackupOperation. Bucket and key are percent-encoded.
 
   void Visit(auto& v) {
     v("id", id), v("type", type), v("state", state), v("error", error), v("url", url), v("backup", backup);
+    v("beganMs", began_ms), v("endedMs", ended_ms);
+    v("bucketType", bucket_type), v("bucket", bucket), v("key", key), v("as", as);
     v("parts", parts), v("partsDone", parts_done), v("objects", objects), v("bytes", bytes);
     v("bytesWritten", bytes_written), v("kept", kept), v("younger", younger), v("gaps", gaps), v("notes", notes);
     v("deleted", deleted), v("inUse", in_use), v("expired", expired), v("dryRun", dry_run), v("cutMs", cut_ms);

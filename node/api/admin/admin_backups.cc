@@ -131,6 +131,12 @@ admin::Backup ToAdmin(const BackupProgress& progress) {
   out.deleted = progress.deleted;
   out.in_use = progress.in_use;
   out.dry_run = progress.job.dry_run;
+  out.began_ms = progress.began_us / 1000;
+  out.ended_ms = progress.ended_us / 1000;
+  out.bucket_type = progress.job.type;
+  out.bucket = PercentEncode(progress.job.bucket);
+  out.key = PercentEncode(progress.job.key);
+  out.as = progress.job.as;
   const WallMicros asked_us = progress.job.at_us == BackupJob::kLatest ? 0 : progress.job.at_us;
   out.cut_ms = (progress.cut_us != 0 ? progress.cut_us : asked_us) / kMicrosPerMilli;
   return out;

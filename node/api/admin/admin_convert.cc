@@ -183,6 +183,8 @@ admin::Repair ToAdmin(const RepairProgress& progress) {
   out.leaves_differing = progress.leaves_differing;
   out.keys_repaired = progress.keys_repaired;
   out.keys_failed = progress.keys_failed;
+  out.began_ms = progress.began_us / 1000;
+  out.ended_ms = progress.ended_us / 1000;
   return out;
 }
 

@@ -88,7 +88,8 @@ struct RepairProgress {
   uint64_t exchanges_failed = 0;  // The other owner was unreachable or rejected the request.
   uint64_t leaves_differing = 0;
   uint64_t keys_repaired = 0;
-  uint64_t keys_failed = 0;  // Keys that some owner could not read or write.
+  uint64_t keys_failed = 0;               // Keys that some owner could not read or write.
+  WallMicros began_us = 0, ended_us = 0;  // 0: not yet.
 };
 
 // The Merkle tree over a partition for one value of N.

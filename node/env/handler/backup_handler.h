@@ -71,6 +71,7 @@ struct BackupProgress {
   std::vector<std::string> deleted, in_use;
   WallMicros cut_us = 0;   // kCreate, kRestore: the tables are as they were at this time. 0: they are not one cut.
   bool cancelled = false;  // A running job soon fails.
+  WallMicros began_us = 0, ended_us = 0;  // 0: not yet.
 };
 
 struct BackupSummary {

@@ -30,7 +30,10 @@ RepairProgress SumOf(const std::string& id, const std::map<ShardIndex, RepairPro
     sum.leaves_differing += shard.leaves_differing;
     sum.keys_repaired += shard.keys_repaired;
     sum.keys_failed += shard.keys_failed;
+    if (sum.began_us == 0) sum.began_us = shard.began_us;
+    sum.ended_us = std::max(sum.ended_us, shard.ended_us);
   }
+  if (sum.state == State::kRunning) sum.ended_us = 0;
   return sum;
 }
 

@@ -182,6 +182,7 @@ Async<> AntiEntropy::RunRepair(RepairRequest request) {
   std::map<ReplicaRange, std::vector<NodeId>> peers;
   RepairProgress progress;
   progress.operation_id = request.operation_id;
+  progress.began_us = shard_->env.clock->WallNow();
   for (const auto& [partition, ranges] : owned) {
     for (const ReplicaRange range : ranges) progress.exchanges += (peers[range] = OtherOwnersOf(range)).size();
   }
@@ -202,6 +203,7 @@ Async<> AntiEntropy::RunRepair(RepairRequest request) {
     if (!readable && progress.keys_failed == failed) ++progress.keys_failed;
   }
   progress.state = RepairProgress::State::kDone;
+  progress.ended_us = shard_->env.clock->WallNow();
   if (progress_) progress_(progress);
 }
 

@@ -122,6 +122,7 @@ Result<BackupProgress> Backups::StartJob(std::string operation_id, BackupJob job
   const auto progress = std::make_shared<BackupProgress>();
   progress->operation_id = std::move(operation_id);
   progress->job = std::move(job);
+  progress->began_us = env.clock->WallNow();
   if (jobs_.size() >= kJobsKept) ForgetAJob();
   jobs_.push_back(progress);
   env.scope->Spawn(Run(this, std::move(*storage), progress));
@@ -168,6 +169,7 @@ Async<> Backups::Run(Backups* self, BackupStoragePtr storage, BackupProgressPtr 
   const Status done = ended ? *ended : Fail(Errc::kUnavailable, "cancelled");
   progress->state = done ? BackupProgress::State::kDone : BackupProgress::State::kFailed;
   progress->error = done ? std::string() : done.error().message;
+  progress->ended_us = env.clock->WallNow();
   log.Info("backup_job_ended operation={} backup={} objects={} gaps={} error={}", progress->operation_id,
            progress->job.backup, progress->objects, progress->gaps.size(), Quoted(progress->error));
 }
