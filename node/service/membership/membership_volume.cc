@@ -30,7 +30,8 @@ Async<Result<TopologyPtr>> LoadTopology(ShardEnv env) {
   auto decoded = DecodeTopology(**stored);
   if (!decoded) {
     co_return Fail(decoded.error().code,
-                   "the topology on this volume is corrupt: " + decoded.error().message + "; restore the volume");
+                   "the topology on this volume cannot be read: " + decoded.error().message +
+                       "; if a later release has run on the volume, start that release, or else restore the volume");
   }
   co_return std::make_shared<const Topology>(std::move(*decoded));
 }
