@@ -15,5 +15,7 @@ dynamo_program_test(training_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/training.py" "${PROJECT_BINARY_DIR}/bin" --keys 500)
 dynamo_program_test(bench_routes_by_ring bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/routing_test.py" "${PROJECT_BINARY_DIR}/bin")
+dynamo_program_test(followers_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/followers.py" "${PROJECT_BINARY_DIR}/bin" --short)
 dynamo_program_test(backup_log_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/backup_log.py" "${PROJECT_BINARY_DIR}/bin" --short)

@@ -37,6 +37,8 @@ dynamo_program_test(chaos_carts chaos PROPERTIES RUN_SERIAL ON
           --only kill,halves,alone,one-way,bridge --seconds 30)
 dynamo_program_test(lost_writes cluster NEEDS dynamo-node dynamoctl PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/lost_writes.py" "${PROJECT_BINARY_DIR}/bin")
+dynamo_program_test(full_disks chaos NEEDS dynamo-node dynamoctl PROPERTIES RUN_SERIAL ON
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/full_disks.py" "${PROJECT_BINARY_DIR}/bin")
 dynamo_program_test(chaos_restored_bank chaos NEEDS dynamo-chaos dynamoctl PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/restored_bank.py" "${PROJECT_BINARY_DIR}/bin")
 dynamo_program_test(chaos_sites chaos NEEDS dynamoctl PROPERTIES RUN_SERIAL ON

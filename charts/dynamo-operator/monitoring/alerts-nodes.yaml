@@ -50,7 +50,7 @@ groups:
         expr: max by (namespace, cluster, pod) (dynamo_storage_failed) > 0
         labels: {severity: critical}
         annotations:
-          summary: 'The storage engine of {{ $labels.namespace }}/{{ $labels.pod }} has failed and rejects all writes: replace the member'
+          summary: 'The disk of {{ $labels.namespace }}/{{ $labels.pod }} has failed or stalled: the node rejects all writes'
       - alert: DynamoClocksApart
         expr: max by (namespace, cluster) (dynamo_clock_difference_max_ms) > 10000
         for: 5m

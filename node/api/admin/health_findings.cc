@@ -103,7 +103,7 @@ class HealthCheck {
   Remedy ForFullDisk() const {
     if (cluster_->in_pods())
       return {"Raise `spec.storage.size`, or add nodes, which takes a while.", "docs/kubernetes.md#change-a-cluster"};
-    return {"Free up space on the disk of its `data-dir`, or add nodes, which takes a while.",
+    return {"Free up space on the disk of its `data-dir`, delete data, or add nodes, which takes a while.",
             "docs/operations.md#grow"};
   }
 

@@ -94,7 +94,7 @@ tests:
         alertname: DynamoStorageFailed
         exp_alerts:
           - exp_labels: {namespace: shop, cluster: demo, pod: demo-a-0, severity: critical}
-            exp_annotations: {summary: "The storage engine of shop/demo-a-0 has failed and rejects all writes: replace the member"}
+            exp_annotations: {summary: "The disk of shop/demo-a-0 has failed or stalled: the node rejects all writes"}
 
   - name: a clock is wrong
     interval: 1m

@@ -57,6 +57,33 @@ TEST(TablesOnFullDisks, DeletesEndWithTheReserveAndReadsGoOn) {
   });
 }
 
+TEST(TablesOnFullDisks, OwnersThatHaveEachMissedAStepCatchUp) {
+  for (const std::string_view bug : {kNoBug, std::string_view("full-owners-never-catch-up")}) {
+    SimClusterConfig config = ConsistentCluster::Config(3, /*spares=*/0);
+    config.planted = bug;
+    OrdersCluster cluster(config, 3);
+    LeaveOnAllDisks(cluster, 1u << 20);
+    cluster.at = 2;
+    for (const size_t absent : {0U, 1U}) {
+      cluster.Crash({absent});
+      // Full disks take the records of the catalog. The last steps would reach the owner as votes.
+      for (uint64_t id = 1; id <= 4; ++id) {
+        const table::KeyName record = cluster.orders->layout.NameOfId(10 * absent + id);
+        Must(cluster.On(cluster.tables().calls()->Run(table::CallOn({record}, table::SwapRecord{0, "missed"}))));
+      }
+      cluster.RunFor(10s);
+      cluster.node(absent).Start();
+      cluster.RunFor(10s);
+    }
+    cluster.Crash({2});
+    cluster.at = 0;
+    cluster.RunFor(10s);
+    const auto read = cluster.On(
+        cluster.tables().calls()->ReadRecord(cluster.orders->layout.NameOfId(1), cluster.tables().NewDeadline()));
+    EXPECT_EQ(read.has_value(), bug == kNoBug);
+  }
+}
+
 TEST(TablesOnFullDisks, AFullNodeFetchesTombstonesAtOnceAndValuesOnceItHasSpace) {
   constexpr int kItems = 50;
   constexpr size_t kItemBytes = 20'000;

@@ -57,6 +57,15 @@ TEST(Together, DeletionTakesNoPutOntoFullDisks) {
   EXPECT_EQ(cluster.Write(cluster.Order(1), table::WriteItem::Kind::kDelete), table::Written::Outcome::kDone);
 }
 
+TEST(Together, RepetitionOfACommittedTransactionSucceedsOnFullDisks) {
+  OrdersCluster cluster;
+  const std::vector writes{PutIfAbsent(cluster.Order(1)), PutIfAbsent(cluster.Order(2))};
+  EXPECT_EQ(TransactOnOrders(cluster, writes, "token").outcome, Ending::kCommitted);
+  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).disk().SetLittleSpace(1u << 20);
+  cluster.RunFor(2s);
+  EXPECT_EQ(TransactOnOrders(cluster, writes, "token").outcome, Ending::kRepeated);
+}
+
 TEST(Together, LockedItemCancelsTheTransaction) {
   TablesHoldOnlyWithout("together-ignores-lock", [](OrdersCluster& cluster) {
     const StoppedTransaction holder(&cluster);

@@ -219,7 +219,8 @@ TEST(RocksdbStore, ReportsItsSpace) {
   EXPECT_GT(space.data_bytes, 0u);
   EXPECT_GT(space.free_bytes, 0u);
   EXPECT_GT(space.capacity_bytes, space.free_bytes);
-  EXPECT_EQ(space.reserve_bytes, kWriteBuffersMax * fixture.settings().memory.write_buffer_bytes);
+  EXPECT_GE(space.reserve_bytes, kWriteBuffersMax * fixture.settings().memory.write_buffer_bytes);
+  EXPECT_EQ(space.reserve_bytes / 8, fixture.store().settings().file_bytes);
   EXPECT_FALSE(space.read_only);
 }
 
