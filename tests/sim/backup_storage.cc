@@ -20,7 +20,7 @@ class SimBackupStorage : public BackupStorage {
 
   Async<Status> Put(std::string name, Bytes content) override {
     if (Status valid = CheckBackupFileName(name); !valid) co_return valid;
-    if (Status there = co_await Travel(); !there) co_return there;
+    if (Status there = co_await Travel(content.size()); !there) co_return there;
     if (folders_->full()) co_return Fail(Errc::kReadOnly, "the simulated storage of backups is full");
     (*files_)[prefix_ + name] = std::move(content);
     co_return co_await Travel();
@@ -56,8 +56,8 @@ class SimBackupStorage : public BackupStorage {
 
  private:
   // Half of a call.
-  Async<Status> Travel() {
-    const Duration latency = folders_->DrawLatency() / 2;
+  Async<Status> Travel(uint64_t bytes = 0) {
+    const Duration latency = folders_->DrawLatency() / 2 + folders_->TimeToSend(bytes);
     co_await scope_->Suspend([&](Scope::Ticket ticket) {
       world_->At(process_, world_->now() + latency, [scope = scope_, ticket] { scope->Resume(ticket); });
     });

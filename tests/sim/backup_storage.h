@@ -36,11 +36,18 @@ class SimBackupFolders {
   // Of each call, there and back.
   void SetLatency(Duration min, Duration max) { latency_min_ = min, latency_max_ = max; }
 
+  // For each Put by itself. 0: unlimited.
+  void SetBytesPerSecond(uint64_t bytes) { bytes_per_second_ = bytes; }
+  Duration TimeToSend(uint64_t bytes) const {
+    return Duration(bytes_per_second_ == 0 ? 0 : bytes * 1'000'000 / bytes_per_second_);
+  }
+
   Duration DrawLatency() { return Duration(rng_.Between(latency_min_.count(), latency_max_.count())); }
   bool DrawFailure() { return rng_.Chance(failures_); }
 
  private:
   Rng rng_;
+  uint64_t bytes_per_second_ = 0;
   std::map<std::string, Files> folders_;  // By URL; std::map keeps references valid.
   std::set<ProcessId> unmounted_;
   double failures_ = 0;

@@ -7,34 +7,40 @@ namespace {
 
 using FractionalSeconds = std::chrono::duration<double>;
 
-// The follower's pace is the mean of about this time.
-constexpr double kMeasuredSeconds = 2;
+// The follower's pace is the mean of about this time, which spans several uploads of the log.
+constexpr double kMeasuredSeconds = 8;
 
 }  // namespace
 
 void WriterPace::OnBehind(uint64_t bytes, TimePoint now) {
+  if (!IsBehind(now)) *this = {};
+  behind_until_ = now + kSilenceMax;
+  const std::optional<TimePoint> since = std::exchange(measured_until_, now);
   // The time that the first bytes have taken is unknown.
-  if (!IsBehind(now)) {
-    *this = {};
-    behind_at_ = now;
-    return;
-  }
+  if (!since) return;
   if (seconds_ > kMeasuredSeconds) {
     bytes_ /= 2;
     seconds_ /= 2;
   }
   bytes_ += static_cast<double>(bytes + std::exchange(unmeasured_bytes_, 0));
-  seconds_ += FractionalSeconds(now - *behind_at_).count();
-  behind_at_ = now;
+  seconds_ += FractionalSeconds(now - *since).count();
   // A table that has not used its share leaves it to the others.
   std::erase_if(used_until_, [now](const auto& table) { return table.second < now; });
   busy_tables_ = std::max<size_t>(used_until_.size(), 1);
 }
 
+void WriterPace::OnRest(Duration rest, TimePoint now) {
+  if (!IsBehind(now)) return;
+  behind_until_ = now + rest + kSilenceMax;
+  measured_until_.reset();
+}
+
 Duration WriterPace::PauseFor(uint64_t table, uint64_t bytes, TimePoint now) {
   if (bytes == 0 || !IsBehind(now) || seconds_ == 0) return {};
   TimePoint& used_until = used_until_[table];
-  const double share = bytes_ / seconds_ / 2 / static_cast<double>(busy_tables_);
+  // The log reads a file's worth at once, and is then silent while it stores the file.
+  const double silent_seconds = FractionalSeconds(now - measured_until_.value_or(now)).count();
+  const double share = bytes_ / (seconds_ + silent_seconds) / 2 / static_cast<double>(busy_tables_);
   const FractionalSeconds takes(static_cast<double>(bytes) / std::max(share, kBytesPerSecondMin));
   const TimePoint begins = std::max(used_until, now);
   used_until = std::min(begins + std::chrono::duration_cast<Duration>(takes), now + kBurst + kPauseMax);

@@ -28,14 +28,17 @@ class WriterPace {
   void OnBehind(uint64_t bytes, TimePoint now);
   // It has passed bytes of another partition, in which it is not behind.
   void OnProgress(uint64_t bytes) { unmeasured_bytes_ += bytes; }
+  // A follower that works in rounds rests, and its pace holds until the next round.
+  void OnRest(Duration rest, TimePoint now);
   void OnCaughtUp() { *this = {}; }
 
-  bool IsBehind(TimePoint now) const { return behind_at_ && now < *behind_at_ + kSilenceMax; }
+  bool IsBehind(TimePoint now) const { return now < behind_until_; }
   // Counts a write of the table, and returns how long its answer waits.
   Duration PauseFor(uint64_t table, uint64_t bytes, TimePoint now);
 
  private:
-  std::optional<TimePoint> behind_at_;
+  TimePoint behind_until_ = TimePoint::min();
+  std::optional<TimePoint> measured_until_;
   uint64_t unmeasured_bytes_ = 0;
   double bytes_ = 0, seconds_ = 0;  // The follower's recent progress.
   // For each table that writes: until when its writes so far have used its share.

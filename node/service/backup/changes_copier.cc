@@ -126,7 +126,8 @@ std::vector<PartitionId> PartitionsOf(const std::deque<PieceReader*>& pieces) {
 
 Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request) {
   LocalShard& shard = *calls_->shard();
-  const TimePoint until = shard.Now() + kCopiesFor;
+  if (Status serving = shard.CheckServing(); !serving) co_return Fail(std::move(serving.error()));
+  const TimePoint began = shard.Now(), until = began + kCopiesFor;
   const Result<BackupStoragePtr> storage = shard.env.backups->Open(request.url());
   if (!storage) co_return Fail(storage.error());
   if (Status same = co_await CheckSameFolder(*storage, request.proof()); !same) co_return Fail(std::move(same.error()));
@@ -163,6 +164,7 @@ Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request
     if (!writer.is_full() && !waiting.empty()) continue;
     if (Status put = co_await writer.EndFile(&copied); !put) co_return Fail(std::move(put.error()));
   } while (!waiting.empty());
+  calls_->OnLogCopied(shard.Now() - began);
   for (const PieceReader& piece : pieces) {
     if (piece.copied().through() > piece.copied().after()) *copied.add_pieces() = piece.copied();
   }

@@ -55,6 +55,15 @@ TEST_F(WriterPaceTest, AFollowerThatIsSilentOrHasCaughtUpSlowsNoWriter) {
   EXPECT_EQ(pace_.PauseFor(kBusy, 1, now_), 0s);
 }
 
+TEST_F(WriterPaceTest, ThePaceHoldsThroughARestWithoutFalling) {
+  RunBusyClient([] {});
+  pace_.OnRest(10s, now_);
+  now_ += 10s;
+  pace_.OnBehind(kMegabyte, now_);
+  pace_.PauseFor(kBusy, 5 * kMegabyte, now_);
+  EXPECT_EQ(std::chrono::round<std::chrono::milliseconds>(pace_.PauseFor(kBusy, 1, now_)), 1s - WriterPace::kBurst);
+}
+
 TEST(Followers, SlowOnlyTheWritesThatTheyFollow) {
   const TimePoint now = TimePoint() + 1h;
   Followers followers;

@@ -26,14 +26,22 @@ Async<consistent::Reply> TableCalls::Run(consistent::Call call) {
 void TableCalls::OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished) {
   std::set<ShardIndex> behind;
   for (const PartitionId partition : unfinished) behind.insert(shard_->ShardOf(partition));
+  for (const ShardIndex index : behind) {
+    shard_->env.link->Post(index, [there = of_shard_(index), share = bytes / behind.size()] {
+      there->followers_.Log().OnBehind(share, there->shard_->Now());
+    });
+  }
+}
+
+// After a long round, unchecked writers would make the next one longer still.
+void TableCalls::OnLogCopied(Duration took) {
+  constexpr Duration kLongRound = std::chrono::seconds(3);
   for (ShardIndex index = 0; index < shard_->env.link->count(); ++index) {
-    TableCalls* const there = of_shard_(index);
-    if (behind.contains(index)) {
-      const uint64_t share = bytes / behind.size();
-      shard_->env.link->Post(index, [there, share] { there->followers_.Log().OnBehind(share, there->shard_->Now()); });
-    } else {
-      shard_->env.link->Post(index, [there] { there->followers_.Log().OnCaughtUp(); });
-    }
+    shard_->env.link->Post(index, [there = of_shard_(index), is_long = took > kLongRound] {
+      WriterPace& pace = there->followers_.Log();
+      if (!is_long) return pace.OnCaughtUp();
+      pace.OnRest(there->shard_->config->log_round_interval, there->shard_->Now());
+    });
   }
 }
 

@@ -70,8 +70,10 @@ class TableCalls {
   std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({kTablesType, partition}); }
 
   Followers& followers() { return followers_; }
-  // Tells all shards that the log has passed these bytes, and which partitions it has yet to finish.
+  // The log has passed these bytes. Tells the shards of the partitions that it has yet to finish.
   void OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished);
+  // Tells all shards that this node has copied its part of a round.
+  void OnLogCopied(Duration took);
   // Waits before the answer to a write, but not until the deadline (rule F8).
   Async<> PauseWriter(Duration pause, TimePoint deadline);
 

@@ -27,13 +27,14 @@ class BulkLoad {
   };
 
   static Async<> KeepWriting(OrdersCluster* cluster, int client, size_t item_bytes, std::shared_ptr<State> state) {
-    while (!state->is_over) {
-      // Random, because the log compresses its files.
-      std::string text(item_bytes, ' ');
-      for (char& letter : text) letter = static_cast<char>('0' + state->rng.Below(64));
-      table::WriteItem write{table::WriteItem::Kind::kPut, table::ItemWith({{"pk", table::Text("ann")},
-                                                                            {"sk", table::Text(std::to_string(client))},
-                                                                            {"text", table::Text(text)}})};
+    // Random, because the log compresses its files.
+    std::string text(item_bytes, ' ');
+    for (char& letter : text) letter = static_cast<char>('0' + state->rng.Below(64));
+    for (uint64_t number = 0; !state->is_over; ++number) {
+      table::WriteItem write{table::WriteItem::Kind::kPut,
+                             table::ItemWith({{"pk", table::Text("ann")},
+                                              {"sk", table::Text(std::to_string(client))},
+                                              {"text", table::Text(std::to_string(number) + text)}})};
       const auto written =
           co_await cluster->tables().Write(cluster->orders, std::move(write), cluster->tables().NewDeadline());
       if (!written || written->outcome != table::Written::Outcome::kDone) ++state->refused;
@@ -43,22 +44,23 @@ class BulkLoad {
   std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
-// The clients can write about 5 MB a second, and the destination takes a file of 4 MiB in 1.5 s.
+// The clients can write 4 MB a second, and the destination takes 2 MB of compressed files.
 Duration LagOfTheLogUnderLoad(std::string_view bug) {
   SimClusterConfig config = LoggedCluster::Config(bug, /*members=*/1);
-  config.disk.sync_min = config.disk.sync_max = 20ms;
+  config.service.log_round_interval = ServiceConfig().log_round_interval;
+  config.disk.sync_min = config.disk.sync_max = 25ms;
   LoggedCluster cluster(config, /*n_val=*/1);
   cluster.StartLog();
-  cluster.backups().SetLatency(1500ms, 1500ms);
-  const BulkLoad load(&cluster, /*clients=*/2, /*item_bytes=*/100'000);
-  cluster.RunFor(90s);
+  cluster.backups().SetBytesPerSecond(2'000'000);
+  const BulkLoad load(&cluster, /*clients=*/1, /*item_bytes=*/100'000);
+  cluster.RunFor(50s);
   EXPECT_EQ(load.refused(), 0);
   return Duration(cluster.client_clock().WallNow() - cluster.Log().window.back().latest_us);
 }
 
 TEST(Followers, TheLogKeepsUpWithWritersThatAreFasterThanItsDestination) {
-  EXPECT_LT(LagOfTheLogUnderLoad(kNoBug), 45s);
-  EXPECT_GT(LagOfTheLogUnderLoad("followers-slow-no-writer"), 45s);
+  EXPECT_LT(LagOfTheLogUnderLoad(kNoBug), 20s);
+  EXPECT_GT(LagOfTheLogUnderLoad("followers-slow-no-writer"), 30s);
 }
 
 }  // namespace
