@@ -560,7 +560,8 @@ class ProcedureRun {
   Swept SweptPage() const {
     constexpr size_t kBytesOfAWrite = 256;
     Swept swept{0, view_->page()->through};
-    for (const auto& [key, value] : view_->page()->values) swept.bytes += kBytesOfAWrite + value.content.value.size();
+    for (const auto& [key, value] : view_->page()->values)
+      swept.bytes += kBytesOfAWrite + key.size() + value.content.value.size();
     return swept;
   }
 

@@ -125,17 +125,18 @@ Async<> AntiEntropy::PollAndPull(PeerShard to, std::vector<Step> steps, peer::Jo
     if (!found && found.error().code == Errc::kTimeout) break;
   }
   polled_.erase(to);
+  if (shard_->HasFullDisk(shard_->self)) walking_.Wake();
 }
 
 Async<Result<Duration>> AntiEntropy::WalkAllOwed() {
-  // A full disk takes only the tombstones that a walk finds, so the rest stays owed.
+  // A full disk takes only the tombstones that a walk finds, so the rest stays owed. It walks rarely, and then for all
+  // that the pulls of one interval have left.
   constexpr Duration kPauseOnFullDisk = std::chrono::minutes(10);
-  if (shard_->HasFullDisk(shard_->self)) {
-    if (shard_->Now() < next_walk_on_full_disk_) co_return Job::kUntilWoken;
-    next_walk_on_full_disk_ = shard_->Now() + kPauseOnFullDisk;
-  }
+  const bool is_full = shard_->HasFullDisk(shard_->self);
+  if (is_full && (shard_->Now() < next_walk_on_full_disk_ || !polled_.empty())) co_return Job::kUntilWoken;
   for (const Step step : StepsOfCursors()) {
     if (!shard_->serving || !shard_->IsUp(step.peer) || !Owes(shard_, step.range.partition, step.peer)) continue;
+    if (is_full) next_walk_on_full_disk_ = shard_->Now() + kPauseOnFullDisk;
     Record(step, co_await comparisons_.WalkOwed(step.range, step.peer));
   }
   co_return Job::kUntilWoken;

@@ -25,7 +25,7 @@ class KeyFetch {
   // Returns how many of the first keys it has handled. The keys outlive the call.
   Async<Result<size_t>> FetchSome(std::span<const WantedKey> keys) {
     auto get = comparison_->NewRequest<peer::ObjectsGet>();
-    get.set_only_tombstones(shard_->HasFullDisk(shard_->self) && ReserveUse() == Reserve::kKeep);
+    get.set_only_tombstones(shard_->HasFullDisk(shard_->self));
     size_t asked = 0;
     for (; asked < std::min(keys.size(), kKeysOfAFetch) && get.entries().size() < kBytesOfARepair; ++asked)
       AppendEntry({NameIn(keys[asked].key->storage_key), keys[asked].own_digest}, get.mutable_entries());
@@ -68,13 +68,6 @@ class KeyFetch {
   }
 
  private:
-  // A peer that is full has stored little since then, so its values may take the reserve if someone awaits them.
-  // Otherwise no owner could lead a consistent type after each has missed a step.
-  Reserve ReserveUse() const {
-    const bool is_needed = comparison_->urgency == Urgency::kAwaited && shard_->HasFullDisk(comparison_->peer);
-    return is_needed && shard_->ReserveLevelOf(shard_->self) == ReserveLevel::kAmple ? Reserve::kUse : Reserve::kKeep;
-  }
-
   static bool AddsNothing(const WantedKey& wanted, const Bytes& object) {
     if (!wanted.own_header || wanted.own_header->merges_by_content) return false;
     const Result<ObjectHeader> header = DecodeValueHeader(object);
@@ -111,8 +104,7 @@ class KeyFetch {
     });
     std::vector<KeyPtr> keys(objects.size());
     std::ranges::transform(objects, keys.begin(), &SentObject::key);
-    const std::vector<Status> merged =
-        co_await MergeInBatches(shard_, std::move(objects), Caching::kNone, ReserveUse());
+    const std::vector<Status> merged = co_await MergeInBatches(shard_, std::move(objects));
     Status all;
     for (size_t i = 0; i < keys.size(); ++i) {
       if (merged[i]) ++comparison_->found.keys_repaired;

@@ -156,6 +156,8 @@ Async<Result<Duration>> Group::RepairSlotInBackground() {
 Async<Result<Duration>> Group::CatchUp() {
   if (!context.behind() || !context.majorities().IsPresent(shard_->self) || !sender.ReachesMajority())
     co_return Job::kUntilWoken;
+  // Each attempt would walk the keys that this node cannot store.
+  if (shard_->HasFullDisk(shard_->self)) co_return Job::kUntilWoken;
   if (!co_await catch_ups_->Run(&context)) co_return Fail(context.NoMajority());
   co_return Job::kNoPause;
 }

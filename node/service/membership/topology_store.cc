@@ -39,8 +39,9 @@ Async<Status> TopologyStore::Load() {
   }
   volume_was_empty_ = *empty;
   co_await addresses_->Load();
+  if (!*stored) co_return Status();
   co_await lone_member_->Load();
-  if (*stored) Install(std::move(*stored));
+  Install(std::move(*stored));
   co_return Status();
 }
 

@@ -68,8 +68,7 @@ bool AddMerged(LocalShard* shard, SentObject* sent, Caching caching, LocalStore:
 
 }  // namespace
 
-Async<std::vector<Status>> MergeInBatches(LocalShard* shard, std::vector<SentObject> objects, Caching caching,
-                                          Reserve reserve) {
+Async<std::vector<Status>> MergeInBatches(LocalShard* shard, std::vector<SentObject> objects, Caching caching) {
   const Status raised = co_await RaiseGenerations(shard, objects);
   if (!raised) co_return std::vector<Status>(objects.size(), raised);
   std::vector<Status> results(objects.size());
@@ -81,7 +80,6 @@ Async<std::vector<Status>> MergeInBatches(LocalShard* shard, std::vector<SentObj
     for (size_t i = first; i < end; ++i) {
       if (!AddMerged(shard, &objects[i], caching, &batch)) alone.push_back(i);
     }
-    for (WriteOp& op : batch.ops) op.uses_reserve |= reserve == Reserve::kUse;
     const Status written = co_await shard->store.WriteBatch(std::move(batch));
     if (written) continue;
     std::fill(results.begin() + static_cast<ptrdiff_t>(first), results.begin() + static_cast<ptrdiff_t>(end), written);

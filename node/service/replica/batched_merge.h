@@ -20,10 +20,8 @@ struct SentObject {
 // The objects that memory knows enough about go into few batches. The results are those of Replica::Merge, in the order
 // of the objects.
 enum class Caching : uint8_t { kNone, kKeep };
-// With kUse, a full disk takes those batches.
-enum class Reserve : uint8_t { kKeep, kUse };
 Async<std::vector<Status>> MergeInBatches(LocalShard* shard, std::vector<SentObject> objects,
-                                          Caching caching = Caching::kNone, Reserve reserve = Reserve::kKeep);
+                                          Caching caching = Caching::kNone);
 
 // The same for many MiB of one partition, which are written as tables, not to the log. Writers wait for the keys until
 // Finish.

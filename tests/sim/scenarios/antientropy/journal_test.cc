@@ -58,6 +58,7 @@ class PullingCluster : public TestCluster {
     SimClusterConfig config = Nodes(3);
     config.planted = bug;
     config.runs_other_releases = false;
+    config.disk.memory_misses = 0;
     config.service.anti_entropy_interval = Duration(0);
     config.service.anti_entropy_bytes_max = 1;
     config.service.journal_bytes_min = 1000;
@@ -152,6 +153,10 @@ TEST(Journals, WritesOfAReleaseWithoutJournalsReachTheOtherOwners) {
 
 TEST(Journals, APullThatFailsIsRepeated) {
   JournalsHoldOnlyWithout("cursor-before-objects", [](PullingCluster& cluster) {
+    // A full owner asks only for tombstones, and this one has no space even for those.
+    Must(cluster.Delete(0, kKey));
+    cluster.object = *cluster.StoredAt(0, kKey);
+    cluster.RunFor(1s);
     cluster.Store(0, 1);
     cluster.node(1).disk().SetLittleSpace(0);
     EXPECT_FALSE(cluster.Pull(1, 0));

@@ -65,6 +65,7 @@ TEST(Backup, OfLargePartitionsHasSmallIndexesAndItsIncrementOnlyWhatHasChanged) 
   Must(cluster.Delete(0, BaseKey(2)));
   const BackupProgress increment = RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate, "tuesday"));
   EXPECT_LT(increment.bytes_written, full.bytes_written);
+  EXPECT_TRUE(0 < full.began_us && full.began_us < full.ended_us && full.ended_us <= increment.began_us);
   const BackupContent content = ReadBackup(FilesOf(cluster), "tuesday");
   EXPECT_THAT(content.twice, IsEmpty());
   for (const peer::BackedUpTree& part : content.manifest.trees()) EXPECT_LE(part.objects(), 20u);

@@ -1,4 +1,5 @@
 // A volume that goes back behind acknowledged writes: the node finds that out, and is rebuilt.
+#include "node/service/membership/membership_volume.h"
 #include "tests/sim/scenarios/consistent/consistent_cluster.h"
 
 namespace dynamo::sim {
@@ -191,6 +192,8 @@ bool CopyOfTheReplacedLoneMemberServes(std::string_view bug) {
   cluster.RunFor(1min);
 
   cluster.node(0).disk().RestoreSnapshot();
+  // The spares of a simulated cluster run from the beginning, so the node has noted their addresses.
+  cluster.node(0).disk().ChangeOffline({{WriteOp::Kind::kDelete, ColumnFamily::kMeta, kPeersKey, {}}});
   cluster.node(0).Start();
   for (const TimePoint end = cluster.now() + 10s; cluster.now() < end; cluster.RunFor(20ms)) {
     if (cluster.node(0).started() && cluster.Get(0, kKey)) return true;

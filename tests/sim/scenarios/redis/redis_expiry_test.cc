@@ -348,6 +348,7 @@ TEST(Redis, ExpiredKeysLeaveTheDisks) {
 TEST(Redis, ExpiredKeysAreNotListed) {
   for (const std::string_view bug : {kNoBug, std::string_view("hidden-values-listed")}) {
     RedisCluster cluster(bug);
+    cluster.RunFor(std::chrono::seconds(5));  // New nodes first collect their names.
     // A note of expiry comes due seconds later.
     cluster.Do(0, "text", {{"set", "", "v", "px", "500"}});
     cluster.Do(0, "large", {ManyFields("0"), {"pexpire", "", "500"}});

@@ -12,8 +12,8 @@ void LeaveOnAllDisks(OrdersCluster& cluster, std::optional<uint64_t> tombstone_b
 }
 
 // Each has a partition key of its own.
-table::Item ItemOfCustomer(int number, size_t bytes = 1) {
-  return table::ItemWith({{"pk", table::Text(std::to_string(number))},
+table::Item ItemOfCustomer(int number, size_t bytes = 1, size_t key_bytes = 0) {
+  return table::ItemWith({{"pk", table::Text(std::to_string(number) + std::string(key_bytes, 'k'))},
                           {"sk", table::Text("order")},
                           {"text", table::Text(std::string(bytes, 'x'))}});
 }
@@ -30,14 +30,13 @@ bool HasTasks(OrdersCluster& cluster) {
 
 TEST(TablesOnFullDisks, APurgeLeavesAPartOfTheReserveToClientsAndGoesOnWithSpace) {
   TablesHoldOnlyWithout("purge-uses-up-the-reserve", [](OrdersCluster& cluster) {
-    constexpr int kItems = 2000;
-    for (int i = 0; i < kItems; ++i) cluster.Write(ItemOfCustomer(i));
-    LeaveOnAllDisks(cluster, 100'000);
+    // A tombstone is as large as its key. Each partition purges a page before it sees the level.
+    for (int i = 0; i < 3200; ++i) cluster.Write(ItemOfCustomer(i, /*bytes=*/1, /*key_bytes=*/2000));
+    LeaveOnAllDisks(cluster, 6'000'000);
     cluster.DeleteTable();
     cluster.RunFor(1min);
-    EXPECT_TRUE(HasTasks(cluster));
-    const bool takes_deletes = cluster.node(0).disk().reserve_level() == ReserveLevel::kLow;
-    LeaveOnAllDisks(cluster, 1u << 20);
+    const bool takes_deletes = cluster.node(0).disk().reserve_level() == ReserveLevel::kLow && HasTasks(cluster);
+    LeaveOnAllDisks(cluster, 12'000'000);
     cluster.RunFor(2min);
     EXPECT_FALSE(HasTasks(cluster));
     return takes_deletes;
@@ -57,31 +56,29 @@ TEST(TablesOnFullDisks, DeletesEndWithTheReserveAndReadsGoOn) {
   });
 }
 
-TEST(TablesOnFullDisks, OwnersThatHaveEachMissedAStepCatchUp) {
-  for (const std::string_view bug : {kNoBug, std::string_view("full-owners-never-catch-up")}) {
-    SimClusterConfig config = ConsistentCluster::Config(3, /*spares=*/0);
-    config.planted = bug;
-    OrdersCluster cluster(config, 3);
-    LeaveOnAllDisks(cluster, 1u << 20);
-    cluster.at = 2;
-    for (const size_t absent : {0U, 1U}) {
-      cluster.Crash({absent});
-      // Full disks take the records of the catalog. The last steps would reach the owner as votes.
-      for (uint64_t id = 1; id <= 4; ++id) {
-        const table::KeyName record = cluster.orders->layout.NameOfId(10 * absent + id);
-        Must(cluster.On(cluster.tables().calls()->Run(table::CallOn({record}, table::SwapRecord{0, "missed"}))));
-      }
-      cluster.RunFor(10s);
-      cluster.node(absent).Start();
-      cluster.RunFor(10s);
+TEST(TablesOnFullDisks, OwnersThatHaveEachMissedStepsServeReads) {
+  OrdersCluster cluster(ConsistentCluster::Config(3, /*spares=*/0), 3);
+  const table::Layout layout = cluster.orders->layout;
+  LeaveOnAllDisks(cluster, 1u << 20);
+  cluster.at = 2;
+  for (const size_t absent : {0U, 1U}) {
+    cluster.Crash({absent});
+    // Full disks take the records of the catalog. The last steps would reach the owner as votes.
+    for (uint64_t id = 1; id <= 4; ++id) {
+      const table::SwapRecord swap{0, "missed"};
+      Must(cluster.On(cluster.tables().calls()->Run(table::CallOn({layout.NameOfId(10 * absent + id)}, swap))));
     }
-    cluster.Crash({2});
-    cluster.at = 0;
+    cluster.node(absent).Start();
     cluster.RunFor(10s);
-    const auto read = cluster.On(
-        cluster.tables().calls()->ReadRecord(cluster.orders->layout.NameOfId(1), cluster.tables().NewDeadline()));
-    EXPECT_EQ(read.has_value(), bug == kNoBug);
   }
+  cluster.Crash({2});
+  cluster.at = 0;
+  for (const uint64_t id : {1U, 11U}) {
+    const auto read =
+        cluster.On(cluster.tables().calls()->ReadRecord(layout.NameOfId(id), cluster.tables().NewDeadline()));
+    EXPECT_EQ(Must(read).records.at(0).value, "missed");
+  }
+  EXPECT_THAT(cluster.Scan(), ::testing::IsEmpty());
 }
 
 TEST(TablesOnFullDisks, AFullNodeFetchesTombstonesAtOnceAndValuesOnceItHasSpace) {
@@ -90,6 +87,7 @@ TEST(TablesOnFullDisks, AFullNodeFetchesTombstonesAtOnceAndValuesOnceItHasSpace)
   for (const std::string_view bug : {kNoBug, std::string_view("full-node-fetches-values")}) {
     SimClusterConfig config = ConsistentCluster::Config(3, /*spares=*/0);
     config.planted = bug;
+    config.runs_other_releases = false;
     config.service.anti_entropy_interval = 5s;
     OrdersCluster cluster(config, 3);
     const ObjectKey deleted = cluster.KeyOf(ItemOfCustomer(kItems));
