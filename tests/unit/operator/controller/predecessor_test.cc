@@ -23,7 +23,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::StartsWith;
 
-constexpr char kOwnId[] = "0123abcd-4567", kOtherId[] = "the-other";
+constexpr char kIdOfTheNewCluster[] = "0123abcd-4567", kIdOfThePredecessor[] = "the-other";
 
 class PredecessorTest : public JobTest {
  protected:
@@ -31,7 +31,7 @@ class PredecessorTest : public JobTest {
     SetLog({{"url", kUrl}, {"whenFound", "Restore"}});
     SetClusterStatus({{"ring", {{"epoch", 1}}}, {"restore", {{"state", "Pending"}, {"url", ""}}}});
     StoreLog({{1000, clock.Wall() / 1000}});
-    SetLogWriter(kOtherId, 7);
+    SetLogWriter(kIdOfThePredecessor, 7);
     GiveFolderToAnotherCluster();
   }
 
@@ -89,7 +89,7 @@ TEST_F(PredecessorTest, ClusterWaitsAndSaysWhyUnlessItMayRestore) {
 
 TEST_F(PredecessorTest, ClusterThatWasSeenToRunNeverCountsAsLost) {
   Look();
-  SetLogWriter(kOtherId, 8);
+  SetLogWriter(kIdOfThePredecessor, 8);
   EXPECT_THAT(LookAfter(seconds(10)), StartsWith("False LogInUse"));
   folder_is_gone = true;
   Look();
@@ -104,7 +104,7 @@ TEST_F(PredecessorTest, ClusterThatWasSeenToRunNeverCountsAsLost) {
 TEST_F(PredecessorTest, HibernatedClusterOfAnotherNamespaceIsNotLost) {
   const std::string clusters = "/apis/dynamo.internal/v1alpha1/namespaces/production/dynamoclusters";
   api.Do("POST", clusters, {{"metadata", {{"name", "store"}}}, {"spec", {{"hibernated", true}}}});
-  api.Do("PATCH", clusters + "/store/status", {{"status", {{"clusterID", kOtherId}}}});
+  api.Do("PATCH", clusters + "/store/status", {{"status", {{"clusterID", kIdOfThePredecessor}}}});
   Look();
   EXPECT_THAT(LookAfter(minutes(60)), AllOf(StartsWith("False LogInUse"), HasSubstr("production/store")));
   EXPECT_TRUE(Waits());
@@ -141,7 +141,7 @@ TEST_F(PredecessorTest, NodesOfTheLastReleaseFindALogButRestoreNoneUnasked) {
 
 TEST_F(PredecessorTest, ClusterThatReturnsDuringTheRestoreKeepsItsLog) {
   RestoreLostCluster();
-  SetLogWriter(kOtherId, 8);
+  SetLogWriter(kIdOfThePredecessor, 8);
   log_refusal = {409, R"({"error": "the folder has the log of another cluster; pass --take-over"})"};
   EXPECT_THAT(Look(), AllOf(StartsWith("False FolderTaken"), HasSubstr("first restore its tables")));
   ASSERT_EQ(log_changes.size(), 1);
@@ -151,7 +151,7 @@ TEST_F(PredecessorTest, ClusterThatReturnsDuringTheRestoreKeepsItsLog) {
 
 TEST_F(PredecessorTest, TakeOverWhoseAnswerWasLostIsNoSignOfLife) {
   RestoreLostCluster();
-  SetLogWriter(kOwnId, 7);
+  SetLogWriter(kIdOfTheNewCluster, 7);
   Look();
   EXPECT_EQ(log.url, kUrl);
   EXPECT_EQ(StringAt(Get("clusters", "demo"), "status.predecessor.state"), "Lost");
