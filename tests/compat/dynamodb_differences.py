@@ -253,9 +253,18 @@ def reason_for_conditions(case: Case) -> str | None:
 
 
 def removes_from_absent_item(case: Case) -> bool:
-    """Perhaps: the answers do not say whether the item exists."""
-    updates = [case.request, *(each.get("Update") or {} for each in case.request.get("TransactItems", []))]
-    return "Attributes" not in case.ours and any(update.get("UpdateExpression") and only_removes(update) for update in updates)
+    """Perhaps: the answers do not say whether the item exists. The request is an UpdateItem, or an action of a transaction."""
+    update = case.request.get("Update") or case.request
+    return "Attributes" not in case.ours and bool(update.get("UpdateExpression")) and only_removes(update)
+
+
+def only_dynoxide_refuses_removals(case: Case) -> bool:
+    if case.operation != "TransactWriteItems":
+        return "invalid for update" in text_of(case.theirs) and removes_from_absent_item(case)
+    if "CancellationReasons" not in case.theirs:
+        return False
+    parts = zip(case.request["TransactItems"], parts_of(case.theirs), strict=True)
+    return all(only_dynoxide_refuses_removals(Case("UpdateItem", action, {}, theirs, case.table)) for action, theirs in parts if theirs)
 
 
 def reason_for(case: Case) -> str | None:
@@ -274,7 +283,7 @@ def reason_for(case: Case) -> str | None:
     if reason := reason_for_conditions(case):
         return reason
     ours, theirs = text_of(case.ours), text_of(case.theirs)
-    if ours == "ok" and "invalid for update" in theirs and removes_from_absent_item(case):
+    if ours == "ok" and only_dynoxide_refuses_removals(case):
         return "the removal of a nested attribute from an absent item: Dynoxide refuses it, and AWS ignores it"
     if ours == theirs:
         return reason_for_results(case) if ours == "ok" else None
