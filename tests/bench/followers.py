@@ -18,7 +18,7 @@ import time
 
 from harness.dynamodb_client import Json, TableClient, stream_of, table_with
 from harness.nodes import Cluster, wait_until
-from harness.replicas import loopback_sites, replica_update, replicas_of
+from harness.replicas import add_replica, loopback_sites
 
 SITES = {"eu": ["127.0.49.1"], "us": ["127.0.49.11"]}
 ADDRESS = SITES["eu"][0]
@@ -33,9 +33,7 @@ def create_tables(client: TableClient) -> None:
     for table in ("busy", "quiet"):
         client.add_index(table, "by-town", town="S")
         wait_until(lambda table=table: client.indexes_are_active(table))
-    # The sites may not have greeted each other yet.
-    wait_until(lambda: "error" not in client.send("UpdateTable", replica_update("busy", "Create", "us")), every=0.2, minutes=1)
-    wait_until(lambda: replicas_of(client, "busy")["us"] == "ACTIVE", every=0.2)
+    add_replica(client, "busy", "us")
 
 
 def write_batches(seed: int, spread: bool, until: float) -> tuple[int, int]:

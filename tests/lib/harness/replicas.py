@@ -28,7 +28,7 @@ def add_replica(client: TableClient, table: str, site: str) -> None:
 
 @contextlib.contextmanager
 def loopback_sites(binaries: pathlib.Path, addresses: Mapping[str, Sequence[str]], partitions: int) -> Iterator[dict[str, Cluster]]:
-    """The sites have the DynamoDB port, and share the type of tables."""
+    """The sites have the DynamoDB port, share the type of tables, and have greeted each other."""
     ports = {name: ",".join(f"{address}:{SITE_PORT}" for address in nodes) for name, nodes in addresses.items()}
     sites: dict[str, Cluster] = {}
     with tempfile.TemporaryDirectory() as certificates, contextlib.ExitStack() as running:
@@ -44,4 +44,6 @@ def loopback_sites(binaries: pathlib.Path, addresses: Mapping[str, Sequence[str]
             sites[name] = cluster
         for cluster in sites.values():
             cluster.administer("type", "share", "tables", "--sites", ",".join(sites))
+        for cluster in sites.values():
+            cluster.administer("site", "status", "--wait")
         yield sites
