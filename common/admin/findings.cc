@@ -32,7 +32,9 @@ std::string NamesText(const std::vector<std::string>& names, ptrdiff_t named_max
 std::vector<uint32_t> PartitionsWithoutMajority(const Safety& safety, const Topology& topology) {
   std::set<uint32_t> partitions;
   for (const Safety::Partition& each : safety.partitions) {
-    const auto needs_it = [&each](const auto& type) { return type.policy == "consistent" && type.n_val == each.n_val; };
+    const auto needs_it = [&each](const auto& type) {
+      return type.policy == "consistent" && (type.n_val == each.n_val || type.n_next == each.n_val);
+    };
     if (2 * each.ready <= each.owners && std::ranges::any_of(topology.types, needs_it))
       partitions.insert(each.partition);
   }

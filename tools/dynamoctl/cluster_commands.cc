@@ -52,10 +52,7 @@ std::string DescribeDisk(const admin::Disk& disk) {
 }
 
 // The partitions without one. nullopt: the node does not tell.
-std::optional<std::vector<uint32_t>> AskForMajorities(admin::Client& client, const admin::Topology& topology,
-                                                      const std::vector<admin::Member>& members) {
-  if (std::ranges::all_of(members, [](const admin::Member& member) { return member.liveness == "alive"; }))
-    return std::vector<uint32_t>();
+std::optional<std::vector<uint32_t>> AskForMajorities(admin::Client& client, const admin::Topology& topology) {
   const auto safety = client.GetSafety("", /*condensed=*/false);
   if (!safety) return std::nullopt;
   return admin::PartitionsWithoutMajority(*safety, topology);
@@ -92,7 +89,7 @@ Status ShowStatus(const Settings& settings) {
   const auto topology = client.GetTopology();
   const admin::Sites sites = client.GetSites().value_or(admin::Sites());
   const admin::BackupLog log = client.GetBackupLog(/*last_seen=*/true).value_or(admin::BackupLog());
-  const auto without_majority = topology ? AskForMajorities(client, *topology, members->members) : std::nullopt;
+  const auto without_majority = topology ? AskForMajorities(client, *topology) : std::nullopt;
   if (settings.json()) {
     json::object out{{"identity", ToJson(*identity)}, {"members", ToJson(*members)}, {"hints", ToJson(*hints)}};
     out["ready"] = ready.has_value() && *ready;

@@ -96,6 +96,22 @@ TEST(Dynamoctl, StatusNamesTheNodeAndItsFullDisk) {
             std::string::npos);
 }
 
+TEST(Dynamoctl, StatusNamesAMajorityThatLiveMembersLackWhileNChanges) {
+  ScriptedNode node;
+  const auto answer = [&node](const char* path, const char* body) {
+    node.server.Get(path, [body](const httplib::Request&, httplib::Response& response) {
+      response.set_content(body, "application/json");
+    });
+  };
+  answer("/identity", R"({"nodeID":"a1"})");
+  answer("/members", R"({"members":[{"id":"a1","liveness":"alive"}]})");
+  answer("/hints", "{}");
+  answer("/topology", R"({"types":[{"name":"tables","policy":"consistent","nVal":1,"nNext":3}]})");
+  answer("/safety", R"({"partitions":[{"partition":3,"nVal":3,"owners":3,"ready":1}]})");
+  EXPECT_NE(Ctl({"status", "--admin", node.endpoint()}).out.find("Majority MISSING in 1 partition (3)"),
+            std::string::npos);
+}
+
 TEST(Dynamoctl, NamesAnUnreachableNode) {
   std::string endpoint;
   {
