@@ -103,8 +103,12 @@ void AddRestoreSummary(const Request& request, const table::Definition& definiti
 }  // namespace
 
 table::State StatusOf(const table::Definition& definition) {
-  const bool leaves = definition.replication && definition.replication->phase() == table::ReplicaPhase::kLeaving;
-  return leaves ? table::State::kDeleting : definition.state;
+  if (!definition.replication || definition.state == table::State::kDeleting) return definition.state;
+  switch (definition.replication->phase()) {
+    case table::ReplicaPhase::kLeaving: return table::State::kDeleting;
+    case table::ReplicaPhase::kStale: return table::State::kActive;  // Its creation never ends.
+    default: return definition.state;
+  }
 }
 
 std::string ArnOfKey(std::string_view region, std::string_view key) {
