@@ -6,6 +6,8 @@ namespace {
 // The cursor is stored after so many entries, and after fewer within so many seconds.
 constexpr size_t kEntriesBetweenCursors = 64, kSecondsBetweenCursors = 5;
 constexpr Duration kParkedAfter = std::chrono::seconds(2);
+// A relay whose entries take longer counts as behind, although one page holds them all.
+constexpr Duration kBehindAfter = std::chrono::milliseconds(300);
 constexpr size_t kAllTailBytesMax = 1u << 20;
 
 bool IsOnlyForTheLog(std::string_view encoded) {
@@ -146,7 +148,8 @@ Async<Result<Duration>> Relay::Turn() {
 }
 
 void Relay::ReportPace(const std::vector<Record>& passed) {
-  if (!has_backlog_) return calls_->followers().OnRelayCaughtUp(partition_);
+  const bool is_late = !passed.empty() && AgeOf(passed.front().written_us) > kBehindAfter;
+  if (!has_backlog_ && !is_late) return calls_->followers().OnRelayCaughtUp(partition_);
   calls_->followers().Relay(partition_).OnBehind(BytesOfValues(passed), calls_->shard()->Now());
 }
 
