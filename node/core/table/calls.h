@@ -384,6 +384,12 @@ struct TransactionStatus {
 struct Begin : TransactionStatus {
   static constexpr Verb kVerb = Verb::kBegin;
   using Reply = TransactionStatus;
+
+  std::optional<Done> only_deletes = {};  // Then full disks take the status as they take a deletion.
+
+  static auto Fields(auto& self) {
+    return std::tuple_cat(TransactionStatus::Fields(self), std::tie(self.only_deletes));
+  }
 };
 
 enum class Decision : uint8_t { kPending, kCommitted, kCancelled };

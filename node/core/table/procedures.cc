@@ -273,7 +273,8 @@ class ProcedureRun {
                       bytes};
   }
 
-  // ---- Transactions. A full disk takes all but their first steps, so that no lock stays.
+  // ---- Transactions. A full disk takes the first steps of those that only delete, and all later steps, so that no
+  // lock stays.
 
   // Rule 13.
   bool IsHeld(uint64_t item, const WriteItem& write) const {
@@ -308,6 +309,7 @@ class ProcedureRun {
     if (replica_) lock.replica = schema_.replica->id;
     // Rule 13: only locks that change nothing are held together.
     DYNAMO_CHECK(lock.shared || std::ranges::count(fence_.locks, lock.item, &Lock::item) == 0);
+    if (!change || FitsIntoReserve(*change)) view_->CountAsDeletion();
     fence_.locks.push_back(lock);
     PutAt(0, Encode(fence_));
     if (change) view_->Put(layout_.Prepared(partition(), transaction.attempt, lock.item), Encode(*change));
@@ -359,8 +361,9 @@ class ProcedureRun {
       since = view_->Get(0).siblings.front().last_modified_us;
     }
     if (begin.home) begin.turn = view_->version();
+    if (begin.only_deletes) view_->CountAsDeletion();
     Content status;
-    status.value = Encode(begin);
+    status.value = Encode<TransactionStatus>(begin);
     view_->Put(0, std::move(status), since);
     return begin;
   }
@@ -395,6 +398,7 @@ class ProcedureRun {
       return !one.invalid && one.written.outcome == Written::Outcome::kDone;
     });
     if (replica_) GiveOneTime(&changes);
+    if (std::ranges::all_of(changes, FitsIntoReserve)) view_->CountAsDeletion();
     const Stamp stamp = view_->NextStamp();
     for (size_t i = 0; commits && i < changes.size(); ++i) Store(std::move(changes[i]), stamp);
     if (!status) return reply;

@@ -4,8 +4,10 @@
 #include <numeric>
 
 #include "common/base/check.h"
+#include "node/core/table/expression/document.h"
 #include "node/core/table/expression/evaluate.h"
 #include "node/env/async/task_group.h"
+#include "node/protocol/protocol_versions.h"
 #include "node/service/values/table/items.h"
 #include "node/service/values/table/lock_resolver.h"
 
@@ -30,6 +32,8 @@ tl::unexpected<Error> NotApplied(const Error& error) {
 tl::unexpected<Error> TooLarge(const std::string& which) {
   return Fail(Errc::kInvalidArgument, TransactionTooLarge().message + ", and the items " + which + " are larger");
 }
+
+Error NoRoomForItems() { return {Errc::kTooLarge, "the items are larger than the caller has room for"}; }
 
 // nullopt: the items are of several tables or partitions.
 template <class Part>
@@ -70,7 +74,9 @@ class Transaction {
       if (Status turn = co_await AwaitTurn(); !turn) co_return Fail(std::move(turn.error()));
     }
 
-    const Result<TransactionStatus> status = co_await BeginAs(only);
+    Result<TransactionStatus> status = co_await BeginAs(only);
+    const bool is_claimed_by_other = status && status->home && status->request_hash != hash_;
+    if (is_claimed_by_other && co_await ReleaseUnused(*status)) status = co_await BeginAs(only);
     if (!status || !status->home || status->attempt != id_.attempt) co_return co_await GoOnFrom(status);
     // Rule 22.
     const TransactionId claim = id_;
@@ -86,9 +92,32 @@ class Transaction {
  private:
   // Rule 12.
   Async<Result<TransactionStatus>> BeginAs(std::optional<PartitionId> home) {
-    const Begin begin{{id_.attempt, hash_, /*committed=*/false, home, turn_of_token_}};
-    consistent::Call call = CallOn({calls_->layout().StatusOf(id_.token)}, begin);
+    Begin begin{{id_.attempt, hash_, /*committed=*/false, home, turn_of_token_}};
+    if (OnlyDeletes() && CheckMembersSupport(*calls_->shard()->view(), kRelease040Version, "deletions on full disks"))
+      begin.only_deletes = Done();
+    return BeginAt(id_.token, begin);
+  }
+
+  bool OnlyDeletes() const {
+    return std::ranges::all_of(writes_, [](const TableWrite& each) {
+      return each.write.kind == WriteItem::Kind::kDelete || each.write.kind == WriteItem::Kind::kCheck;
+    });
+  }
+
+  Async<Result<TransactionStatus>> BeginAt(Hash128 token, Begin begin) {
+    consistent::Call call = CallOn({calls_->layout().StatusOf(token)}, begin);
     co_return (co_await calls_->Run(Until(prepared_by_, std::move(call)))).and_then(Decode<TransactionStatus>);
+  }
+
+  // Rule 24. False: the claim's transaction has committed or is running, or that is not known.
+  Async<bool> ReleaseUnused(TransactionStatus claim) {
+    const consistent::Version next_turn = claim.turn.value_or(0) + 1;
+    const Begin cancelled{{/*attempt=*/0, claim.request_hash, /*committed=*/false, /*home=*/std::nullopt, next_turn}};
+    const auto status = co_await BeginAt(calls_->layout().TokenIn(*claim.home, id_.token), cancelled);
+    if (!status || status->attempt != 0) co_return false;
+    TransactionId holder = id_;
+    holder.attempt = claim.attempt;
+    co_return (co_await DecideTransaction(calls_, holder, {Decision::kCancelled}, prepared_by_)).has_value();
   }
 
   Async<Result<Transacted>> GoOnFrom(Result<TransactionStatus> status) {
@@ -332,6 +361,22 @@ Async<Result<Items>> ReadWithOneCall(Catalog* catalog, const std::vector<TableGe
   co_return Items(std::make_move_iterator(found->begin()), std::make_move_iterator(found->end()));
 }
 
+// Rule 17: a transaction that only checks the items, and returns them. Returns no items if it does not commit.
+Async<Items> ReadUnderLocks(Catalog* catalog, const std::vector<TableGet>* gets, TimePoint deadline) {
+  std::vector<TableWrite> checks;
+  for (const TableGet& get : *gets)
+    checks.push_back(
+        {get.table, {.kind = WriteItem::Kind::kCheck, .item = get.key, .returns = WriteItem::Returns::kAllOld}});
+  const Result<Transacted> checked = co_await RunTransaction(catalog, std::move(checks), /*token=*/"", deadline);
+  Items items;
+  if (!checked || checked->outcome != Transacted::Outcome::kCommitted) co_return items;
+  for (size_t i = 0; i < gets->size(); ++i) {
+    const Item& whole = checked->writes[i]->attributes;
+    items.emplace_back(whole.empty() ? Got() : Got{ProjectOrAll(whole, (*gets)[i].projection), ItemSize(whole)});
+  }
+  co_return items;
+}
+
 }  // namespace
 
 Async<Result<Transacted>> RunTransaction(Catalog* catalog, std::vector<TableWrite> writes, Bytes token,
@@ -371,8 +416,12 @@ Async<Result<std::vector<std::optional<Got>>>> ReadAtOneMoment(Catalog* catalog,
       ++unchanged;
     }
     if (size > kTransactionSizeMax) co_return TooLarge("that it reads");
-    if (bytes > bytes_max) co_return Fail(Errc::kTooLarge, "the items are larger than the caller has room for");
-    if (unchanged == gets.size() || round == kReadsOfAnItemMax) co_return items;
+    if (bytes > bytes_max) co_return Fail(NoRoomForItems());
+    if (unchanged == gets.size()) co_return items;
+    if (round < kReadsOfAnItemMax) continue;
+    if (size > bytes_max) co_return Fail(NoRoomForItems());
+    Items locked = co_await ReadUnderLocks(catalog, &gets, deadline);
+    co_return locked.empty() ? std::move(items) : std::move(locked);
   }
 }
 

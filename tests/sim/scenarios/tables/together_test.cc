@@ -33,6 +33,23 @@ uint32_t PartitionOfOrders(OrdersCluster& cluster) {
   return PartitionIn(key.bucket, key.key);
 }
 
+// In another partition than the orders.
+table::Item ItemElsewhere(OrdersCluster& cluster) {
+  for (std::string name = "b";; name += 'b') {
+    table::Item item = table::ItemWith({{"pk", table::Text(name)}, {"sk", table::Text("1")}});
+    const ObjectKey key = cluster.KeyOf(item);
+    if (PartitionIn(key.bucket, key.key) != PartitionOfOrders(cluster)) return item;
+  }
+}
+
+Async<> KeepChangingAnOrder(OrdersCluster* cluster, TimePoint until) {
+  for (int number = 0; cluster->now() < until; ++number) {
+    table::WriteItem write{{}, cluster->Order(1, "tag", number % 100)};
+    static_cast<void>(
+        co_await cluster->tables().Write(cluster->orders, std::move(write), cluster->tables().NewDeadline()));
+  }
+}
+
 TEST(Together, AllWritesTakeEffectOrNone) {
   TablesHoldOnlyWithout("together-in-part", [](OrdersCluster& cluster) {
     const auto put = [&cluster](int number) { return PutIfAbsent(cluster.Order(number)); };
@@ -55,6 +72,20 @@ TEST(Together, DeletionTakesNoPutOntoFullDisks) {
   const auto done = cluster.On(cluster.tables().Transact(writes, "", cluster.tables().NewDeadline()));
   EXPECT_EQ(done ? Errc::kInternal : done.error().code, Errc::kReadOnly);
   EXPECT_EQ(cluster.Write(cluster.Order(1), table::WriteItem::Kind::kDelete), table::Written::Outcome::kDone);
+}
+
+TEST(Together, FullDisksTakeTransactionsThatOnlyDelete) {
+  using enum table::WriteItem::Kind;
+  OrdersCluster cluster;
+  const table::Item elsewhere = ItemElsewhere(cluster);
+  for (const table::Item& item : {cluster.Order(1), cluster.Order(2), cluster.Order(3), elsewhere}) cluster.Write(item);
+  for (size_t i = 0; i < cluster.size(); ++i) cluster.node(i).disk().SetLittleSpace(1u << 20);
+  cluster.RunFor(2s);
+  EXPECT_EQ(TransactOnOrders(cluster, {{kDelete, cluster.Order(1)}, {kDelete, cluster.Order(2)}}, "one").outcome,
+            Ending::kCommitted);
+  EXPECT_EQ(TransactOnOrders(cluster, {{kDelete, cluster.Order(3)}, {kDelete, elsewhere}}, "two").outcome,
+            Ending::kCommitted);
+  EXPECT_TRUE(cluster.Scan().empty());
 }
 
 TEST(Together, RepetitionOfACommittedTransactionSucceedsOnFullDisks) {
@@ -126,6 +157,42 @@ TEST(Together, EarlierAttemptCannotBeginAfterALaterOneWasCancelled) {
     EXPECT_EQ(TransactOnOrders(cluster, {write}, "token").outcome, Ending::kCancelled);
     late.home.reset();
     return BeginAt(cluster, cluster.orders->layout.TokenIn(home, HashOf("token")), late).attempt != late.attempt;
+  });
+}
+
+TEST(Together, AnotherRequestTakesTheTokenOfAnAttemptThatNeverRan) {
+  TablesHoldOnlyWithout("released-claim-still-runs", [](OrdersCluster& cluster) {
+    const uint32_t home = PartitionOfOrders(cluster);
+    table::TransactionStatus late =
+        BeginAt(cluster, HashOf("token"), {/*attempt=*/1, HashOfRequest({{}, cluster.Order(1)}), false, home});
+    EXPECT_EQ(TransactOnOrders(cluster, {{{}, ItemElsewhere(cluster)}}, "token").outcome, Ending::kCommitted);
+    late.home.reset();
+    return BeginAt(cluster, cluster.orders->layout.TokenIn(home, HashOf("token")), late).attempt != late.attempt;
+  });
+}
+
+TEST(Together, AnotherRequestLeavesTheTokenOfACommit) {
+  TablesHoldOnlyWithout("claim-of-commit-is-released", [](OrdersCluster& cluster) {
+    TransactOnOrders(cluster, {{{}, cluster.Order(1)}}, "token");
+    return TransactOnOrders(cluster, {{{}, ItemElsewhere(cluster)}}, "token").outcome == Ending::kOtherRequest;
+  });
+}
+
+TEST(Together, ReadOfSeveralPartitionsSucceedsWhileAnItemKeepsChanging) {
+  TablesHoldOnlyWithout("changing-items-are-never-locked", [](OrdersCluster& cluster) {
+    cluster.Write(cluster.Order(1));
+    for (int writer = 0; writer < 16; ++writer)
+      cluster.node(cluster.at).scope(0).Spawn(KeepChangingAnOrder(&cluster, cluster.now() + 1min));
+    const std::vector<table::TableGet> gets{{cluster.orders, cluster.Order(1)},
+                                            {cluster.orders, ItemElsewhere(cluster)}};
+    for (int read = 0; read < 20; ++read) {
+      cluster.RunFor(100ms);
+      const auto items = Must(cluster.On(cluster.tables().GetTogether(gets, SIZE_MAX, cluster.tables().NewDeadline())));
+      if (!items.at(0) || !items.at(1)) return false;
+      EXPECT_EQ(table::TextIn(items[0]->item.value_or(""), "pk"), "ann");
+      EXPECT_FALSE(items[1]->item);
+    }
+    return true;
   });
 }
 
