@@ -128,16 +128,6 @@ std::string_view Sites::StateOf(const std::string& type) const {
   return drained ? "drained" : "";
 }
 
-Status Sites::CheckFitForBackup() const {
-  if (stale) return Fail(StaleSite(name, stale_for).WithCode(Errc::kConflict));
-  if (unseeded.empty()) return {};
-  return Fail(
-      Errc::kConflict,
-      fmt::format(
-          "site {} may still lack the other sites' data of bucket type {}: wait with dynamoctl site status --wait",
-          name, *unseeded.begin()));
-}
-
 void Sites::EncodeTo(ByteWriter& out) const {
   out.String(name);
   out.String(context_secret);

@@ -76,8 +76,6 @@ struct Sites {
   // The first that applies of "stale", "removed", "seeding" and "drained". Empty if none does, or if the type is not
   // shared.
   std::string_view StateOf(const std::string& type) const;
-  // kConflict: a backup would have deleted data, or only a part of the data of other sites.
-  Status CheckFitForBackup() const;
 
   void EncodeTo(ByteWriter& out) const;
   static Sites DecodeFrom(ByteReader& in);

@@ -72,6 +72,14 @@ std::string DescribeEarlierWrites(const std::set<std::string>& down) {
       fmt::join(down, ", "));
 }
 
+std::string DescribeStaleType(const std::string& name) {
+  return fmt::format("bucket type {} is left out, because this site is stale and has keys that were deleted", name);
+}
+
+std::string DescribeUnseededType(const std::string& name) {
+  return fmt::format("bucket type {} may lack the other sites' data: wait with dynamoctl site status --wait", name);
+}
+
 }  // namespace
 
 BackupCreation::BackupCreation(const BackupNode* node, BackupStoragePtr storage, BackupProgressPtr progress,
@@ -154,6 +162,11 @@ void BackupCreation::DescribeCluster() {
   if (!is_base_) manifest_.set_bucket_properties(node_->bucket_properties());
   for (const auto& [name, type] : topology.types) {
     if (type.deleted() || (is_base_ && name != kTablesType)) continue;
+    if (topology.sites.IsStale(name)) {
+      AddGap(progress_.get(), DescribeStaleType(name));
+      continue;
+    }
+    if (topology.sites.unseeded.contains(name)) AddGap(progress_.get(), DescribeUnseededType(name));
     types_.push_back(name);
     peer::BackupType* described = manifest_.add_types();
     described->set_name(name);

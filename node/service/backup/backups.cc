@@ -111,8 +111,6 @@ Result<BackupProgress> Backups::StartJob(std::string operation_id, BackupJob job
                 fmt::format("operation {} was started with other arguments: choose another id", operation_id));
   }
   if (Status possible = Check(job); !possible) return Fail(std::move(possible.error()));
-  if (Status fit = node_.shard->sites().CheckFitForBackup(); !fit && job.kind == BackupJob::Kind::kCreate)
-    return Fail(std::move(fit.error()));
   const ShardEnv& env = node_.shard->env;
   auto storage = env.backups->Open(job.url);
   if (!storage) return Fail(std::move(storage.error()));

@@ -38,6 +38,8 @@ class Reaper {
   // another site.
   enum class Lead : uint8_t { kThisSite, kOtherSite, kNone, kClockAhead };
   std::function<Lead(const std::string& type)> lead_of;
+  // A time that the clocks of all other sites of a shared type have about reached.
+  std::function<WallMicros(const std::string& type)> time_at_all_sites;
   // Leads the steps for items of one shared type. False: some of them stay.
   std::function<Async<bool>(SharedRange, ReapItems)> reap_at_all_sites;
 

@@ -107,6 +107,10 @@ Async<> SiteContacts::LoadGreeting(std::string site) {
   contacts_[site].state.set_last_loss(in.U64());
   contacts_[site].era = in.U64();
   contacts_[site].hash_of_types = in.U64();
+  // Until the site answers, its clock counts as if it had stood still while this node was stopped.
+  sites_->PostToAll([site, clock = std::pair(contacts_[site].state.wall_us(), shard_->Now())](ShardSites* there) {
+    there->links.clocks.emplace(site, clock);
+  });
 }
 
 Async<> SiteContacts::StoreGreeting(std::string site) {

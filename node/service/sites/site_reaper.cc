@@ -23,6 +23,7 @@ std::vector<uint32_t> PassedEverywhere(const std::map<std::string, peer::SiteSte
 SiteReaper::SiteReaper(LocalShard* shard, Reaper* reaper, SiteLinks* links, SiteSenders* senders)
     : shard_(shard), reaper_(reaper), links_(links), senders_(senders) {
   reaper->lead_of = std::bind_front(&SiteReaper::LeadOf, this);
+  reaper->time_at_all_sites = std::bind_front(&SiteReaper::TimeAtAllSites, this);
   reaper->reap_at_all_sites = std::bind_front(&SiteReaper::Lead, this);
   shard->peer_handlers.Add(shard->env.scope, this, &SiteReaper::OnStep);
 }
@@ -33,20 +34,23 @@ bool SiteReaper::ReachesAll(const std::string& type) const {
   });
 }
 
-// The steady clock carries the site's time through a cut.
-bool SiteReaper::MayBeAheadOf(const std::string& site) const {
+// The steady clock carries a site's time through a cut.
+WallMicros SiteReaper::TimeAtAllSites(const std::string& type) const {
   constexpr Duration kApartMax = std::chrono::minutes(1);
-  const auto clock = links_->clocks.find(site);
-  if (clock == links_->clocks.end()) return true;
-  const auto [shown, at] = clock->second;
-  return shard_->CorrectedWallTime() > shown + AgeOf(at, shard_->Now() + kApartMax);
+  WallMicros least = UINT64_MAX;
+  for (const std::string& site : shard_->sites().types.at(type).listed) {
+    const auto clock = links_->clocks.find(site);
+    if (clock == links_->clocks.end()) return 0;
+    const auto [shown, at] = clock->second;
+    least = std::min(least, shown + AgeOf(at, shard_->Now() + kApartMax));
+  }
+  return least;
 }
 
 Reaper::Lead SiteReaper::LeadOf(const std::string& type) const {
   const Sharing* sharing = shard_->sites().SharingOf(type);
   if (sharing == nullptr) return Reaper::Lead::kThisSite;
-  if (std::ranges::any_of(sharing->listed, std::bind_front(&SiteReaper::MayBeAheadOf, this)))
-    return Reaper::Lead::kClockAhead;
+  if (shard_->CorrectedWallTime() > TimeAtAllSites(type)) return Reaper::Lead::kClockAhead;
   if (*sharing->listed.begin() < shard_->sites().name) return Reaper::Lead::kOtherSite;
   return ReachesAll(type) ? Reaper::Lead::kThisSite : Reaper::Lead::kNone;
 }

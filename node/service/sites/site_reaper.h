@@ -20,7 +20,7 @@ class SiteReaper {
   using Answers = std::map<std::string, peer::SiteStepDone>;
 
   bool ReachesAll(const std::string& type) const;
-  bool MayBeAheadOf(const std::string& site) const;
+  WallMicros TimeAtAllSites(const std::string& type) const;
   Reaper::Lead LeadOf(const std::string& type) const;
   Async<bool> Lead(SharedRange range, ReapItems items);
   // Empty unless all sites answer.

@@ -143,8 +143,11 @@ Async<size_t> Expirer::Examine(DueKey* due_key) {
   if (work && (!leads || is_left) && shard_->IsOwner(shard_->self, *key)) shard_->journal.NoteAgain(*key);
   if (!work || !leads) co_return stored->size();
   const Reaper::Lead lead = reaper_->lead_of(key->key.type);
-  if (lead == Reaper::Lead::kClockAhead || (lead == Reaper::Lead::kOtherSite && now < due_key->due + kSameWithin))
+  if (lead == Reaper::Lead::kClockAhead) {
+    if (HasExpired(*key, *stored, reaper_->time_at_all_sites(key->key.type))) due_key->verdict = Verdict::kNeedsWrite;
     co_return stored->size();
+  }
+  if (lead == Reaper::Lead::kOtherSite && now < due_key->due + kSameWithin) co_return stored->size();
   // What is left of several siblings at an owner that misses the removal could show a value. And the round moves all
   // clocks past the expiry, so that no later write counts as earlier.
   const ReplicaRange tree{key->partition, shard_->NOf(key->key)};

@@ -231,6 +231,17 @@ TEST(Sites, StaleSiteRefusesClientsUntilItStandsAlone) {
   });
 }
 
+TEST(Sites, StaleSiteBacksUpOnlyItsOwnTypes) {
+  SharedSites group(kNoBug, {});
+  MakeStale(group);
+  Must(group.Change("b", CreateBucketType{"own", {}}));
+  ASSERT_TRUE(group.Put("b", SharedSites::Key(0, "own")));
+  const BackupProgress backup = group.RunJob("b", "backup", BackupJob());
+  EXPECT_EQ(backup.error, "");
+  EXPECT_EQ(backup.objects, 1u);
+  EXPECT_THAT(backup.gaps, testing::Contains(HasSubstr("siblings is left out")));
+}
+
 TEST(Sites, LagGrowsOnBothSidesOfAStaleSite) {
   SharedSites group(kNoBug, {});
   MakeStale(group);
@@ -348,6 +359,19 @@ TEST(Sites, FastClockDeletesNoKeyOfAnotherSite) {
     group.CatchUp();
     EXPECT_EQ(group.Run(right, {"get", ""}), "value") << fast << " has restarted during a cut";
   }
+}
+
+TEST(Sites, ExpiredKeysGoAfterARestartWhileAnotherSiteIsDown) {
+  SitesHoldOnlyWithout("time-of-site-not-stored", {}, [](SharedSites& group) {
+    constexpr size_t kValueBytes = 2000;
+    group.Run("a", {"set", "", std::string(kValueBytes, 'x'), "ex", "600"});
+    group.network.cuts = {{"a", "b"}, {"b", "a"}};
+    group.world.RunFor(5min);
+    group.RestartWith("a", &SimDisk::Mend);
+    group.world.RunFor(15min);
+    const auto has_value = [](const auto& object) { return object.second.size() >= kValueBytes; };
+    return std::ranges::none_of(group["a"].node(0).disk().applied(ColumnFamily::kObjects), has_value);
+  });
 }
 
 TEST(Sites, RefuseConsistentTypesAndRemovedNames) {
@@ -504,12 +528,13 @@ TEST(Sites, FurtherTypeIsComparedAloneAndCountsAsUnseededUntilItHasArrived) {
   group.Share("default", group.names());
   group.world.RunFor(20s);
   const auto sites = [&group](const char* site) { return group[site].NewestTopology()->sites; };
-  EXPECT_TRUE(sites("a").CheckFitForBackup());
-  EXPECT_FALSE(sites("b").CheckFitForBackup());
+  EXPECT_EQ(sites("a").StateOf("default"), "");
+  EXPECT_THAT(group.RunJob("b", "early", BackupJob()).gaps,
+              testing::ElementsAre(HasSubstr("default may lack the other sites' data")));
   EXPECT_EQ(sites("b").StateOf("default"), "seeding");
   group.network.watch = nullptr;
   group.CatchUp();
-  EXPECT_TRUE(sites("b").CheckFitForBackup());
+  EXPECT_THAT(group.RunJob("b", "late", BackupJob()).gaps, testing::IsEmpty());
 }
 
 TEST(Sites, RestoreReachesAllSitesAndNeedsThem) {
