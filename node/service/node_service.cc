@@ -250,7 +250,9 @@ Async<Status> NodeService::State::Start() {
   membership = std::make_unique<Membership>(envs.front(), config.membership, config.self, seeds, &buckets);
   membership->OnView([this](ClusterViewPtr view) {
     OnAllShards([view](Shard* shard) { shard->OnView(view); });
-    if (view->topology != nullptr) contacts.OnTopology();
+    if (view->topology == nullptr) return;
+    contacts.OnTopology();
+    admin.OnTopology();
   });
   done = co_await StartVolumeAndConsensus(*identity);
   if (!done) co_return done;

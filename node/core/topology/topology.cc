@@ -119,7 +119,7 @@ bool Topology::NeedsFormat9() const {
 
 bool Topology::NeedsFormat10() const {
   const auto is_stated = [](const auto& entry) {
-    return entry.second.n_wanted != ImpliedWantedN(entry.first, entry.second);
+    return entry.second.n_wanted != ImpliedWantedN(entry.first, entry.second) || entry.second.may_return;
   };
   return std::ranges::any_of(types, is_stated) || sites.HasRefusals();
 }

@@ -45,6 +45,8 @@ struct BucketType {
   uint64_t life_since = 0;
   // The N to which a consistent type grows as members join; 0: it has the N that was chosen for it.
   uint32_t n_wanted = 0;
+  // The type is deleted, but returns if a member turns out to have a key of it.
+  bool may_return = false;
 
   bool deleted() const { return deleted_at != 0; }
   bool consistent() const { return policy == ConflictPolicy::kConsistent; }
@@ -146,7 +148,8 @@ struct Topology {
   bool HasConsistentTypes() const;
   // A type was ever deleted, or the sites have details that format 8 lacks.
   bool NeedsFormat9() const;
-  // It has something that release 0.3.0 cannot read: a wanted N that is not implied, or a refusal of the sites.
+  // It has something that release 0.3.0 cannot read: a wanted N that is not implied, an unfinished deletion of a type,
+  // or a refusal of the sites.
   bool NeedsFormat10() const;
 
   friend bool operator==(const Topology&, const Topology&) = default;

@@ -11,10 +11,11 @@ namespace {
 // Changes made by the nodes themselves have no id and are not remembered.
 bool IsOfNodes(const TopologyChange& change) {
   return std::holds_alternative<FinishTransfer>(change.what) || std::holds_alternative<FinishLeaving>(change.what) ||
-         std::holds_alternative<NoteOfSites>(change.what);
+         std::holds_alternative<FinishDeletion>(change.what) || std::holds_alternative<NoteOfSites>(change.what);
 }
 uint64_t FingerprintOf(const FinishTransfer&) { return 0; }
 uint64_t FingerprintOf(const FinishLeaving&) { return 0; }
+uint64_t FingerprintOf(const FinishDeletion&) { return 0; }
 uint64_t FingerprintOf(const NoteOfSites&) { return 0; }
 
 Status CheckId(const TopologyChange& change) {

@@ -17,13 +17,14 @@ namespace dynamo {
 
 struct TopologyChange {
   // 1 to TopologyOperation::kIdBytesMax bytes. Empty for changes by the nodes themselves (FinishTransfer,
-  // FinishLeaving, NoteOfSites), which are idempotent.
+  // FinishLeaving, FinishDeletion, NoteOfSites), which are idempotent.
   std::string operation_id;
   // Apply the change only if no administrator has changed the topology since this epoch. For CancelChange: only if the
   // change was already in progress at this epoch.
   std::optional<uint64_t> epoch;
   std::variant<CreateBucketType, ChangeMembers, ReplaceMember, CancelChange, ForgetMember, FinishTransfer,
-               FinishLeaving, AcceptLoss, ForceTopology, ChangeBucketType, ChangeSites, NoteOfSites, DeleteBucketType>
+               FinishLeaving, AcceptLoss, ForceTopology, ChangeBucketType, ChangeSites, NoteOfSites, DeleteBucketType,
+               FinishDeletion>
       what;
 };
 

@@ -146,7 +146,10 @@ void WriteLivesOfTypes(ByteWriter& out, const Topology& topology) {
 
 // Fields added in format 10.
 void WriteWantedNs(ByteWriter& out, const Topology& topology) {
-  for (const auto& [name, type] : topology.types) out.Varint(type.n_wanted);
+  for (const auto& [name, type] : topology.types) {
+    out.Varint(type.n_wanted);
+    out.U8(type.may_return ? 1 : 0);
+  }
   topology.sites.EncodeRefusalsTo(out);
 }
 
@@ -322,7 +325,12 @@ void ReadLivesOfTypes(ByteReader& in, Topology* topology) {
 }
 
 void ReadWantedNs(ByteReader& in, Topology* topology) {
-  for (auto& [name, type] : topology->types) type.n_wanted = ReadVarint32(in, 0);
+  for (auto& [name, type] : topology->types) {
+    type.n_wanted = ReadVarint32(in, 0);
+    const uint8_t may_return = in.U8();
+    if (may_return > (type.deleted() ? 1 : 0)) in.Invalidate();
+    type.may_return = may_return == 1;
+  }
   topology->sites.DecodeRefusalsFrom(in);
 }
 

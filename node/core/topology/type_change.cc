@@ -114,7 +114,7 @@ Result<Applied> Apply(Topology& next, const DeleteBucketType& wanted) {
   const auto there = next.types.find(wanted.name);
   if (there == next.types.end()) return NoSuchType(wanted.name);
   BucketType& type = there->second;
-  if (type.deleted() != wanted.takes_back) return Applied::kUnchanged;
+  if (type.may_return) return Applied::kUnchanged;
   if (wanted.name == "default" || wanted.name == "siblings" || wanted.name == "lww")
     return Fail(Errc::kInvalidArgument, fmt::format("bucket type {} is built in, and cannot be deleted", wanted.name));
   SiteNames sharers = next.sites.ListOf(wanted.name);
@@ -125,8 +125,19 @@ Result<Applied> Apply(Topology& next, const DeleteBucketType& wanted) {
                             *sharers.begin()));
   }
   // While objects move, the members cannot be asked one by one whether they have any.
-  if (Status idle = CheckIdle(next); !idle && !wanted.takes_back) return Fail(std::move(idle.error()));
-  type.deleted_at = wanted.takes_back ? 0 : next.version.epoch + 1;
+  if (Status idle = CheckIdle(next); !idle) return Fail(std::move(idle.error()));
+  type.deleted_at = next.version.epoch + 1;
+  type.may_return = true;
+  return Applied::kChanged;
+}
+
+Result<Applied> Apply(Topology& next, const FinishDeletion& finish) {
+  const auto there = next.types.find(finish.name);
+  if (there == next.types.end()) return NoSuchType(finish.name);
+  BucketType& type = there->second;
+  if (!type.may_return || type.deleted_at != finish.deleted_at) return Applied::kUnchanged;
+  type.may_return = false;
+  if (finish.outcome == FinishDeletion::Outcome::kTypeReturns) type.deleted_at = 0;
   return Applied::kChanged;
 }
 
@@ -201,9 +212,7 @@ uint64_t FingerprintOf(const CreateBucketType& wanted) {
   return Checksum64(words);
 }
 
-uint64_t FingerprintOf(const DeleteBucketType& wanted) {
-  return Checksum64(fmt::format("delete-type {} {}", wanted.takes_back, wanted.name));
-}
+uint64_t FingerprintOf(const DeleteBucketType& wanted) { return Checksum64("delete-type " + wanted.name); }
 
 uint64_t FingerprintOf(const ChangeBucketType& wanted) {
   Bytes words;

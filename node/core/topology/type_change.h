@@ -23,10 +23,19 @@ struct CreateBucketType {
   uint64_t after_deletion = 0;
 };
 
-// The type is shared with no site. Whether it has keys is for the caller to find out, before and after the change.
+// Hides a type that is shared with no site. Whether it has keys is for the caller to find out, before and after the
+// change.
 struct DeleteBucketType {
   std::string name;
-  bool takes_back = false;  // The deleted type exists again as it was.
+};
+
+// Ends a deletion. Any node may propose it, and the first outcome holds.
+struct FinishDeletion {
+  enum class Outcome : uint8_t { kDeleted, kTypeReturns };
+
+  std::string name;
+  uint64_t deleted_at = 0;
+  Outcome outcome = Outcome::kDeleted;
 };
 
 // Whether the tombstones and receipts of the deleted type of that name are harmless in the new type.
@@ -49,6 +58,7 @@ CreateBucketType CreationOfTablesType();
 Result<Applied> Apply(Topology& next, const CreateBucketType& wanted);
 Result<Applied> Apply(Topology& next, const ChangeBucketType& wanted);
 Result<Applied> Apply(Topology& next, const DeleteBucketType& wanted);
+Result<Applied> Apply(Topology& next, const FinishDeletion& finish);
 
 // kInvalidArgument: a consistent type has an N other than 1, 3, 5 or 7, another durability than sync, or fewer owners
 // than its N, now or after the change in progress.

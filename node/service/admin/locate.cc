@@ -54,7 +54,7 @@ Async<KeyLocation::Holder> Ask(Shard* shard, KeyPtr key, NodeId node) {
 Async<Result<KeyLocation>> LocateKey(Shard* shard, KeyPtr key) {
   ShardContext& context = shard->context();
   const BucketType* type = context.topology().FindType(key->key.type);
-  if (type == nullptr) co_return Fail(UnknownTypeError(key->key.type));
+  if (type == nullptr) co_return Fail(context.WhyNoType(key->key.type));
   KeyLocation location;
   location.position = key->position;
   location.partition = key->partition;

@@ -82,9 +82,14 @@ void NodeAdmin::SetMembership(Membership* membership, TopologyConsensus* topolog
   type_deletion_.emplace(
       shards_, [this](TopologyChange change) { return consensus_->Change(std::move(change)); },
       std::move(set_properties));
+  type_deletion_->OnTopology();
   shards_->front()->peer_handlers().Add(this, &NodeAdmin::OnReportGet);
   shards_->front()->peer_handlers().Add(this, &NodeAdmin::OnAdminCall);
   shards_->front()->peer_handlers().Add(shards_->front()->context().env.scope, this, &NodeAdmin::AcceptOwnVolume);
+}
+
+void NodeAdmin::OnTopology() {
+  if (type_deletion_) type_deletion_->OnTopology();
 }
 
 void NodeAdmin::OnLostObjects(ShardIndex shard, bool lacks) {

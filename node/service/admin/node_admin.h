@@ -32,6 +32,7 @@ class NodeAdmin : public AdminHandler {
   // Reports of the shards, on shard 0's thread.
   void OnServing(ShardIndex shard) { serving_[shard] = true; }
   void OnRolledBack() { rolled_back_ = true; }
+  void OnTopology();
   void OnLostObjects(ShardIndex shard, bool lacks);
   void OnRepair(ShardIndex shard, const RepairProgress& progress);
   void OnHints(ShardIndex shard, std::vector<HintCount> counts) { hints_[shard] = std::move(counts); }

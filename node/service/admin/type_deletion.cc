@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/text.h"
 #include "node/core/values/key_text.h"
 #include "node/env/async/shard_call.h"
 #include "node/protocol/protocol_versions.h"
@@ -60,20 +61,54 @@ Async<Result<uint64_t>> TypeDeletion::Delete(TopologyChange change) {
   if (shard_->HasType(name)) empty = co_await AskAllMembers(name, /*leftovers=*/false);
   if (!empty) co_return refuse(empty.error());
 
-  TopologyChange back{fmt::format("take-back-{:016x}", shard_->env.random->Secret()), {}, DeleteBucketType{name, true}};
   const Result<uint64_t> epoch = co_await decide_(std::move(change));
   if (!epoch) co_return epoch;
   co_await shard_->WaitForEpoch(*epoch, shard_->ReplicaDeadline());
   if (shard_->HasType(name)) co_return refuse({Errc::kConflict, "it exists again since that operation; use a new id"});
+  const Status finished = co_await Finish(name);
+  if (finished) co_return epoch;
+  co_return finished.error().code == Errc::kTimeout ? Fail(finished.error()) : refuse(finished.error());
+}
+
+Async<Status> TypeDeletion::Finish(std::string name) {
+  using enum FinishDeletion::Outcome;
+  const BucketType hidden = shard_->topology().types.at(name);
+  if (!hidden.may_return) co_return Status{};
   // After the first round no member acknowledges a write, so the second round sees all that were acknowledged.
+  Status empty;
   for (int round = 0; round < 2 && empty; ++round) empty = co_await AskAllMembers(name, /*leftovers=*/false);
-  if (empty) {
-    co_await ResetProperties(name);
-    co_return epoch;
+  TopologyChange finish{{}, {}, FinishDeletion{name, hidden.deleted_at, empty ? kDeleted : kTypeReturns}};
+  const Result<uint64_t> epoch = co_await decide_(std::move(finish));
+  if (!epoch || !co_await shard_->WaitForEpoch(*epoch, shard_->ReplicaDeadline())) {
+    co_return Fail(Errc::kTimeout, fmt::format("the deletion of bucket type {} is unfinished; the members finish it or "
+                                               "take it back once most voters answer",
+                                               name));
   }
-  if (co_await decide_(std::move(back))) co_return refuse(empty.error());
-  co_return Fail(Errc::kTimeout, fmt::format("bucket type {} is hidden, but its deletion is unfinished: repeat it; {}",
-                                             name, empty.error().message));
+  if (shard_->HasType(name)) co_return empty ? Fail(Errc::kUnavailable, "another member has taken that back") : empty;
+  co_await ResetProperties(name);
+  co_return Status{};
+}
+
+void TypeDeletion::OnTopology() {
+  const auto may_return = [](const auto& type) { return type.second.may_return; };
+  if (shard_->has_topology() && std::ranges::any_of(shard_->topology().types, may_return)) finishing_.Wake();
+}
+
+// A deletion counts as abandoned once two turns have seen it.
+Async<Result<Duration>> TypeDeletion::FinishAbandoned() {
+  const std::set<uint64_t> earlier = std::exchange(unfinished_, {});
+  std::vector<std::string> abandoned;
+  for (const auto& [name, type] : shard_->topology().types) {
+    if (!type.may_return) continue;
+    unfinished_.insert(type.deleted_at);
+    if (earlier.contains(type.deleted_at) && shard_->serving) abandoned.push_back(name);
+  }
+  for (const std::string& name : abandoned) {
+    const Status deleted = co_await Finish(name);
+    if (!deleted) shard_->env.log.Warn("type_not_deleted type={} error={}", name, Quoted(deleted.error().message));
+  }
+  // The deleting node needs up to two rounds and a decision.
+  co_return unfinished_.empty() ? Job::kUntilWoken : 3 * shard_->config->request_timeout;
 }
 
 Async<Status> TypeDeletion::CheckNameIsFree(CreateBucketType* wanted) {

@@ -1,15 +1,18 @@
 // Deletes bucket types that have no keys, and lets their names be used again. All members must answer. On shard 0.
 //
 // A deletion hides the type from clients, and then asks each member once more, since a write may have come in between.
+// If the deleting node stops meanwhile, the other members finish the deletion.
 // The creation of a type with that name asks again. It also waits until the tombstones of the deleted type are reaped,
 // unless they are harmless in the new type. Only a scan of all objects shows that.
 #pragma once
 
 #include <functional>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "node/core/topology/topology_change.h"
+#include "node/env/async/job.h"
 #include "node/service/shard/client_requests.h"
 
 namespace dynamo {
@@ -26,6 +29,7 @@ class TypeDeletion {
   // Sets `after_deletion` if a deleted type has the name. Errors as above; kUnavailable also while members search.
   // `wanted` outlives the call.
   Async<Status> CheckNameIsFree(CreateBucketType* wanted);
+  void OnTopology();
 
  private:
   struct Search {
@@ -35,6 +39,9 @@ class TypeDeletion {
     PartitionId next = 0;
   };
 
+  // Makes a hidden type deleted for good, or brings it back and returns the reason. kTimeout: neither was decided.
+  Async<Status> Finish(std::string name);
+  Async<Result<Duration>> FinishAbandoned();
   Async<Status> AskAllMembers(std::string type, bool leftovers);
   Async<> ResetProperties(std::string type);
   Async<Result<peer::Done>> OnCheck(peer::TypeCheck check);
@@ -48,6 +55,8 @@ class TypeDeletion {
   Decide decide_;
   SetBucketProperties set_properties_;
   std::shared_ptr<Search> search_;
+  std::set<uint64_t> unfinished_;  // The epochs of the deletions that the last turn of the job has seen.
+  Job finishing_{shard_->env, [this] { return FinishAbandoned(); }};
 };
 
 }  // namespace dynamo

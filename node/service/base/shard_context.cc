@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "node/core/replication/error_details.h"
 
 namespace dynamo {
 
@@ -45,6 +46,13 @@ WallMicros ShardContext::MedianWallTime() const {
   if (view_->clocks.clocks == 0 && topology().MemberIds().size() > 2) return 0;
   const WallMicros wall = env.clock->WallNow();
   return wall - static_cast<WallMicros>(view_->clocks.Off(wall, Now()).count());
+}
+
+Error ShardContext::WhyNoType(const std::string& name) const {
+  const auto type = topology().types.find(name);
+  if (type == topology().types.end() || !type->second.may_return) return UnknownTypeError(name);
+  return {Errc::kUnavailable, fmt::format("bucket type {} is being deleted, and stays if it has a key", name),
+          Effect::kNone};
 }
 
 bool ShardContext::IsClockConfirmed() const {

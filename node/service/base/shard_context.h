@@ -96,6 +96,8 @@ class ShardContext {
   bool Supports(NodeId node, uint32_t version) const;
   // Whether clients can use the type.
   bool HasType(const std::string& name) const { return topology().FindType(name) != nullptr; }
+  // For a client of a type that it cannot use. kUnavailable while the type may return with its keys.
+  Error WhyNoType(const std::string& name) const;
   // nullptr: the type has never existed.
   const BucketType* TypeOf(const ObjectKey& key) const;
   // If the key's bucket type is unknown here, asks other members for a newer topology first: a type

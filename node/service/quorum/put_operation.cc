@@ -153,7 +153,7 @@ void PutOperation::Refuse(Error error) {
 
 Status PutOperation::Begin() {
   if (shard_->Now() >= task_.deadline) return Fail(BusyUntilDeadline());
-  if (!shard_->HasType(task_.key->key.type)) return Fail(UnknownTypeError(task_.key->key.type));
+  if (!shard_->HasType(task_.key->key.type)) return Fail(shard_->WhyNoType(task_.key->key.type));
   if (Status open = shard_->CheckSiteTakesWrites(task_.key->key.type); !open) return open;
   const PreferenceList& list = shard_->PreferenceListOf(*task_.key);
   replicas_ = ChooseReplicas(*shard_, list, task_.sloppy, task_.unavailable);

@@ -11,7 +11,7 @@ bool MayTryAnother(const Error& error) { return error.code == Errc::kUnavailable
 
 Result<BucketProperties> Router::PropertiesOf(const std::string& type, const std::string& bucket) const {
   const BucketType* found = shard_->topology().FindType(type);
-  if (found == nullptr) return Fail(UnknownTypeError(type));
+  if (found == nullptr) return Fail(shard_->WhyNoType(type));
   return dynamo::PropertiesOf(*found, *buckets_, type, bucket);
 }
 

@@ -81,7 +81,7 @@ Async<Reply> Router::RunCounted(Operation operation, KeyPtr key, Origin origin, 
   if (!shard_->HasType(key->key.type)) {
     co_await shard_->FetchTopologyIfTypeUnknown(key->key);
     const BucketType* const type = shard_->TypeOf(key->key);
-    if (type != nullptr && type->deleted()) co_return Fail(UnknownTypeError(key->key.type));
+    if (type != nullptr && type->deleted()) co_return Fail(shard_->WhyNoType(key->key.type));
   }
   Reply reply = co_await std::move(work);
   // The members that have found the type empty may have looked before this write was stored.

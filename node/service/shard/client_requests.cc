@@ -163,7 +163,7 @@ Async<Result<std::vector<PreferredNode>>> ClientRequests::GetPreferenceList(Obje
   if (!routed) co_return Fail(routed.error());
   ShardContext& here = shard_->context();
   co_await here.FetchTopologyIfTypeUnknown(key);
-  if (!here.HasType(key.type)) co_return Fail(UnknownTypeError(key.type));
+  if (!here.HasType(key.type)) co_return Fail(here.WhyNoType(key.type));
   const PlacedKey& placed = *routed->key;
   const ReplicaPlan plan = ChooseReplicas(here, here.PreferenceListOf(placed), /*sloppy=*/true, {}).plan;
   std::vector<PreferredNode> out;

@@ -74,7 +74,7 @@ CommandRequests::CommandRequests(LocalShard* shard, Router* router, consistent::
 
 Async<Result<CommandsReply>> CommandRequests::ExecuteInNewType(KeyPtr key, CommandsRequest request, Origin origin) {
   co_await shard_->FetchTopologyIfTypeUnknown(key->key);
-  if (!shard_->HasType(key->key.type)) co_return Fail(UnknownTypeError(key->key.type));
+  if (!shard_->HasType(key->key.type)) co_return Fail(shard_->WhyNoType(key->key.type));
   co_return co_await Execute(std::move(key), std::move(request), origin);
 }
 

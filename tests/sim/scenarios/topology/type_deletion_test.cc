@@ -17,7 +17,8 @@ const BucketType kOfSets{.datatype = CrdtType::kSet}, kConsistent{ConflictPolicy
 
 class CartsCluster : public TestCluster {
  public:
-  explicit CartsCluster(const BucketType& type = {}, uint64_t seed = 1) : TestCluster(Config(), seed) {
+  explicit CartsCluster(const BucketType& type = {}, uint64_t seed = 1, std::string_view bug = kNoBug)
+      : TestCluster(Config(bug), seed) {
     Must(Change(0, CreateBucketType{"carts", type}));
     RunFor(1s);  // A new cluster collects the names of its keys.
   }
@@ -26,8 +27,9 @@ class CartsCluster : public TestCluster {
   std::string CreateAgain(const BucketType& type) { return RefusalOf(Change(1, CreateBucketType{"carts", type})); }
 
  private:
-  static SimClusterConfig Config() {
+  static SimClusterConfig Config(std::string_view bug) {
     SimClusterConfig config;
+    config.planted = bug;
     config.nodes = 5;
     config.shards = 2;
     config.service.reap_interval = 10s;
@@ -130,6 +132,18 @@ TEST(TypeDeletion, LosesNoWriteThatRacesWithIt) {
     }
   }
   EXPECT_EQ(outcomes.size(), 2u);
+}
+
+TEST(TypeDeletion, OtherMembersFinishItIfItsNodeStops) {
+  for (const std::string_view bug : {kNoBug, std::string_view("abandoned-deletion-stays")}) {
+    CartsCluster cluster({}, /*seed=*/1, bug);
+    cluster.BeginChange(1, {cluster.NewOperation(), {}, DeleteBucketType{"carts"}});
+    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.TopologyAt(0)->FindType("carts") == nullptr; }));
+    cluster.Crash({1});
+    EXPECT_EQ(cluster.Get(0, kCart).error().code, Errc::kUnavailable) << "the type may still have the key";
+    cluster.RunFor(1min);
+    EXPECT_EQ(cluster.Put(0, kCart, "new").has_value(), bug == kNoBug) << "a member cannot tell, so the type returns";
+  }
 }
 
 TEST(TypeDeletion, AnOlderBackupBringsItsKeysOnlyIfItNamesTheType) {

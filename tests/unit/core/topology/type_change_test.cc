@@ -158,7 +158,6 @@ TEST(TypeDeletion, SurvivesTheEncodingAndLetsTheSameOperationCreateTheTypeAgain)
   const Topology deleted = After(created, DeleteBucketType{"carts"});
   EXPECT_EQ(deleted.FindType("carts"), nullptr);
   EXPECT_EQ(DecodeTopology(EncodeTopology(deleted)), deleted);
-  EXPECT_EQ(After(deleted, DeleteBucketType{"carts", /*takes_back=*/true}).types, created.types);
 
   EXPECT_FALSE(ApplyChange(deleted, create)) << "the members were not asked";
   TopologyChange again = create;
@@ -168,6 +167,23 @@ TEST(TypeDeletion, SurvivesTheEncodingAndLetsTheSameOperationCreateTheTypeAgain)
   EXPECT_EQ(DecodeTopology(EncodeTopology(second)), second);
   EXPECT_FALSE(ApplyChange(second, again).value().next);
   EXPECT_FALSE(ApplyChange(second, {"built-in", {}, DeleteBucketType{"default"}}));
+}
+
+TEST(TypeDeletion, KeepsItsFirstOutcome) {
+  using enum FinishDeletion::Outcome;
+  const Topology created = After(ClusterOf(3), CreateBucketType{"carts", {}});
+  const Topology hidden = After(created, DeleteBucketType{"carts"});
+  const auto finish = [&hidden](const Topology& topology, FinishDeletion::Outcome outcome) {
+    return ApplyChange(topology, {{}, {}, FinishDeletion{"carts", hidden.version.epoch, outcome}}).value().next;
+  };
+  const Topology deleted = finish(hidden, kDeleted).value();
+  EXPECT_EQ(deleted.FindType("carts"), nullptr);
+  EXPECT_FALSE(finish(deleted, kTypeReturns));
+
+  const Topology returned = finish(hidden, kTypeReturns).value();
+  EXPECT_EQ(returned.types, created.types);
+  EXPECT_FALSE(finish(returned, kDeleted));
+  EXPECT_FALSE(finish(After(returned, DeleteBucketType{"carts"}), kDeleted)) << "that is another deletion";
 }
 
 }  // namespace
