@@ -52,6 +52,11 @@ def findings(reader: Reader, cluster: str) -> tuple[set[str], int]:
     return {finding["id"] for finding in json.loads(said)["findings"]}, int(code)
 
 
+def expect_findings(reader: Reader, expected: set[str], when: str) -> None:
+    if (found := findings(reader, "store")) != (expected, 0):
+        raise Failed(f"{when} the doctor finds {found}")
+
+
 def install(reader: Reader, s3: S3Service) -> None:
     reader.follow("cp -r")
     (reader.directory / "access-key-id").write_text(s3.access_key_id)
@@ -102,6 +107,7 @@ def admits_clients_too_early(kube: Kubernetes, lost_id: str) -> bool:
 
 def lose_the_cluster(reader: Reader) -> None:
     kube = reader.kube
+    expect_findings(reader, set(), "before the loss")
     orders, lost_id = stored_orders(kube), kube.get("dyn", "store")["status"]["clusterID"]
     read_ms = time.time() * 1000
     wait_for("the log to have these orders", 60,
@@ -150,10 +156,9 @@ def sample_and_drills(kube: Kubernetes) -> str:
             application.await_more_orders()
         if reader.blocks:
             raise Failed(f"commands that no step runs: {reader.blocks}")
-        if (found := findings(reader, "store")) != (set(), 0):
-            raise Failed(f"after the drills the doctor finds {found}")
+        expect_findings(reader, {"log-had-hole"}, "after the loss")
         orders = application.orders()
-        return f"{', '.join(times)}; {orders} orders, 0 failed, 0 missing; the doctor finds nothing, and {examine_minimal_sample(reader)}"
+        return f"{', '.join(times)}; {orders} orders, 0 failed, 0 missing; the doctor notes only the loss, and {examine_minimal_sample(reader)}"
 
 
 STEPS = [("production: sample and drills", sample_and_drills)]
