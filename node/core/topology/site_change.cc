@@ -63,7 +63,10 @@ void Relist(SiteNames listed, Sharing* sharing) {
 void BeginSeeding(Sites& sites, const ChangeSites& wanted) {
   Sharing& sharing = sites.types.at(wanted.type);
   const bool is_first_share = sharing.listed.empty();
-  if (is_first_share) sharing.awaits_seed = !wanted.has_keys;
+  // The other sites are created like the first one, so they have no data before its first contact.
+  const bool has_had_contact =
+      std::ranges::any_of(sites.others, [](const auto& other) { return static_cast<bool>(other.second.cluster); });
+  if (is_first_share) sharing.awaits_seed = !wanted.has_keys && has_had_contact;
   if (!sharing.has_history || sharing.awaits_seed) sites.unseeded.insert(wanted.type);
 }
 

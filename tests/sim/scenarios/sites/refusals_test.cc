@@ -25,6 +25,15 @@ TEST(SiteRefusals, SiteWithoutKeysServesATypeOnlyOnceItIsSeeded) {
   });
 }
 
+TEST(SiteRefusals, FirstSiteServesItsTypesBeforeAnotherSiteExists) {
+  SharedSites group(kNoBug, {.sites = 1, .shares = false});
+  Must(group.Change("a", ChangeSites{.site = "b", .address = "b:8100"}));
+  Must(group.Change("a", ChangeSites{.kind = ChangeSites::Kind::kShare, .type = "siblings", .sites = {"a", "b"}}));
+  group.world.RunFor(5s);
+  EXPECT_TRUE(group.Put("a"));
+  EXPECT_EQ(group.Has("a"), true);
+}
+
 TEST(SiteRefusals, RemovedSiteTakesNoWritesUntilItGoesOnAlone) {
   SitesHoldOnlyWithout("removed-site-takes-writes", {}, [](SharedSites& group) {
     Must(group.Change("a", ChangeSites{ChangeSites::Kind::kRemove, "b"}));
