@@ -124,7 +124,7 @@ bool Reaper::MayBegin() const {
   const Topology& topology = shard_->topology();
   const std::vector<NodeId> members = topology.MemberIds();
   return shard_->config->reaps() && shard_->serving && topology.pending.empty() && topology.change_since == 0 &&
-         std::all_of(members.begin(), members.end(), [&](NodeId node) { return shard_->IsUp(node); });
+         std::all_of(members.begin(), members.end(), [&](NodeId node) { return shard_->TakesWrites(node); });
 }
 
 bool Reaper::Leads(PartitionId partition) {
