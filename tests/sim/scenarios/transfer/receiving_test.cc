@@ -349,6 +349,24 @@ TEST_F(TransferRequests, OfANewerTopologyAreNotConfirmed) {
   EXPECT_THAT(refused.message, HasSubstr("behind"));
 }
 
+TEST(TransferSource, GivesNoObjectsAwayBeforeItKnowsOfTheChange) {
+  for (const std::string_view bug : {kNoBug, std::string_view("copy-before-confirmation")}) {
+    SimClusterConfig config = Nodes(4);
+    config.planted = bug;
+    TestCluster cluster(config);
+    Must(cluster.Put(0, kKey, "milk"));
+    peer::Request request;
+    peer::TransferGet& get = *request.mutable_transfer_get();
+    const PartitionId partition = PlaceOnRing(kKey, *cluster.TopologyAt(0))->partition;
+    ToProto(ShardOf(cluster, 0).context(), {partition, 3}, get.mutable_range());
+    get.mutable_range()->set_epoch(get.range().epoch() + 1);
+    get.set_last_leaf(kTreeLeaves - 1);
+    get.set_max_bytes(1000);
+    const std::vector<size_t> walk = cluster.WalkOf(kKey);
+    EXPECT_EQ(SendAs(cluster, cluster.IdOf(walk[1]), walk[0], request).has_value(), bug != kNoBug);
+  }
+}
+
 TEST_F(TransferRequests, ForUnknownTreesAreRejected) {
   for (const auto& [partition, n_val] : {std::pair{16u, 3u}, std::pair{0u, 5u}}) {
     peer::Request confirm, proof;
