@@ -37,16 +37,20 @@ class Guards(unittest.TestCase):
             run(eu, "export", f"{folder}/all").check_returncode()
             us.administer("type", "share", "redis", "--sites", "eu,us")
             writes = (("import", f"{folder}/all"), ("delete", "--type", "redis", "--bucket", "0", "--yes"))
-            reads = (("export", "--type", "redis"), ("count", "--type", "redis"), ("backup", "create", f"file://{folder}"))
+            reads = (("export", "--type", "redis"), ("count", "--type", "redis"))
             for command in writes + reads:
                 refused("site status --wait", *command)
+            backup = ("backup", "create", f"file://{folder}")
+            incomplete = run(us, *backup)
+            self.assertEqual(incomplete.returncode, 3)
+            self.assertIn("redis may lack the other sites' data", incomplete.stdout + incomplete.stderr)
 
             regions.share("redis")
             regions.catch_up()
             self.assertIn("at no other site", run(us, "site", "drain").stderr)
             for command in writes:
                 refused("is drained", *command)
-            for command in reads:
+            for command in (*reads, backup):
                 done = run(us, *command)
                 self.assertEqual(done.returncode, 0, done.stderr)
             client = Client(us.nodes[0].address)
