@@ -145,7 +145,7 @@ void WriteLivesOfTypes(ByteWriter& out, const Topology& topology) {
 }
 
 // Fields added in format 10.
-void WriteWantedNs(ByteWriter& out, const Topology& topology) {
+void WriteWantedNsAndRefusals(ByteWriter& out, const Topology& topology) {
   for (const auto& [name, type] : topology.types) {
     out.Varint(type.n_wanted);
     out.U8(type.may_return ? 1 : 0);
@@ -324,7 +324,7 @@ void ReadLivesOfTypes(ByteReader& in, Topology* topology) {
   topology->sites.DecodeDetailsFrom(in);
 }
 
-void ReadWantedNs(ByteReader& in, Topology* topology) {
+void ReadWantedNsAndRefusals(ByteReader& in, Topology* topology) {
   for (auto& [name, type] : topology->types) {
     type.n_wanted = ReadVarint32(in, 0);
     const uint8_t may_return = in.U8();
@@ -396,7 +396,7 @@ Bytes EncodeTopology(const Topology& topology) {
   if (format >= kWithDataTypes) WriteDataTypes(out, topology.types);
   if (format >= kWithSites) topology.sites.EncodeTo(out);
   if (format >= kWithLives) WriteLivesOfTypes(out, topology);
-  if (format >= kWithWantedN) WriteWantedNs(out, topology);
+  if (format >= kWithWantedN) WriteWantedNsAndRefusals(out, topology);
 
   Bytes encoded;
   ByteWriter whole(&encoded);
@@ -438,7 +438,7 @@ Result<Topology> DecodeTopology(std::string_view encoded) {
   if (version >= kWithSites) topology.sites = Sites::DecodeFrom(in);
   if (version >= kWithLives) ReadLivesOfTypes(in, &topology);
   if (version >= kWithWantedN) {
-    ReadWantedNs(in, &topology);
+    ReadWantedNsAndRefusals(in, &topology);
   } else {
     ImplyWantedNs(&topology.types);
   }

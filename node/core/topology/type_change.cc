@@ -212,7 +212,8 @@ uint64_t FingerprintOf(const CreateBucketType& wanted) {
   return Checksum64(words);
 }
 
-uint64_t FingerprintOf(const DeleteBucketType& wanted) { return Checksum64("delete-type " + wanted.name); }
+// Topologies store the fingerprints of operations, so the text cannot change.
+uint64_t FingerprintOf(const DeleteBucketType& wanted) { return Checksum64("delete-type false " + wanted.name); }
 
 uint64_t FingerprintOf(const ChangeBucketType& wanted) {
   Bytes words;

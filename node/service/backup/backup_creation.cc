@@ -76,6 +76,12 @@ std::string DescribeStaleType(const std::string& name) {
   return fmt::format("bucket type {} is left out, because this site is stale and has keys that were deleted", name);
 }
 
+// The other sites are created like the first one, so they have no data before its first contact.
+bool AwaitsDataOfOtherSites(const Sites& sites, const std::string& type) {
+  return sites.unseeded.contains(type) &&
+         std::ranges::any_of(sites.others, [](const auto& other) { return static_cast<bool>(other.second.cluster); });
+}
+
 std::string DescribeUnseededType(const std::string& name) {
   return fmt::format("bucket type {} may lack the other sites' data: wait with dynamoctl site status --wait", name);
 }
@@ -166,7 +172,7 @@ void BackupCreation::DescribeCluster() {
       AddGap(progress_.get(), DescribeStaleType(name));
       continue;
     }
-    if (topology.sites.unseeded.contains(name)) AddGap(progress_.get(), DescribeUnseededType(name));
+    if (AwaitsDataOfOtherSites(topology.sites, name)) AddGap(progress_.get(), DescribeUnseededType(name));
     types_.push_back(name);
     peer::BackupType* described = manifest_.add_types();
     described->set_name(name);

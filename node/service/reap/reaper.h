@@ -30,7 +30,7 @@ class Reaper {
   // Call it once the shard serves. Needs a topology, as all below.
   void Start();
 
-  // Whether rounds are possible: all members are up, and none joins or leaves.
+  // Whether rounds are possible: all members take writes, and none joins or leaves.
   bool MayBegin() const;
   // Removes these items at all owners where they are the same. The first owner calls it. False: nothing was removed.
   Async<bool> RunRound(ReplicaRange tree, ReapItems items);

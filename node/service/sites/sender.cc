@@ -211,8 +211,9 @@ Async<Result<peer::SiteLacks>> SiteSender::Put(SiteLinks::Lane lane, peer::SiteP
 
 Async<> SiteSender::Send(Batch batch) {
   const Result<peer::SiteLacks> lacks = co_await Put(SiteLinks::Lane::kWrites, std::move(batch.put));
-  failing_ = !lacks;
-  lacks ? failures_.Worked(shard_->env.log) : OnFailure(lacks.error());
+  const bool is_removed = shard_->sites().TypesWith(site_).empty();
+  failing_ = !lacks && !is_removed;
+  failing_ ? OnFailure(lacks.error()) : failures_.Worked(shard_->env.log);
   std::set<size_t> refused;
   if (lacks) refused.insert(lacks->places().begin(), lacks->places().end());
   for (size_t i = 0; i < batch.entries.size(); ++i) {
@@ -225,6 +226,7 @@ Async<> SiteSender::Send(Batch batch) {
       queue_.Finish(entry);
     }
   }
+  if (is_removed) DropQueue();
   bytes_on_the_way_ -= batch.bytes;
   Wake();
 }

@@ -169,7 +169,11 @@ Async<Result<peer::SiteStepDone>> SiteReaper::OnStep(peer::SiteStep step) {
   for (const std::string& site : shard_->sites().types.at(range.type).listed)
     part.proofs[site] = {given[site].proved, part.only_proves ? 0 : given[site].needed};
   const Reaper::Passed passed = co_await reaper_->RunStep(ReplicasOf(*shard_, range), *items, part);
-  if (!part.only_proves && passed.items.size() < items->size()) CompareSoon(range);
+  if (part.only_proves) {
+    leftovers_.Add(*items);
+  } else {
+    leftovers_.OnRemoved(items->At(passed.items));
+  }
   done.set_proof(passed.proof);
   done.mutable_passed()->Add(passed.items.begin(), passed.items.end());
   co_return done;

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "node/service/reap/reaper.h"
-#include "node/service/sites/gap_closer.h"
+#include "node/service/sites/reap_leftovers.h"
 
 namespace dynamo {
 
@@ -36,6 +36,7 @@ class SiteReaper {
   Reaper* reaper_;
   SiteLinks* links_;
   SiteSenders* senders_;
+  ReapLeftovers leftovers_{shard_, senders_};
 };
 
 }  // namespace dynamo

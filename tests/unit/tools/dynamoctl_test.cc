@@ -61,25 +61,20 @@ TEST(AdminClient, StaysWithTheFirstNodeThatCanBeReached) {
 
 TEST(Dynamoctl, StatusNamesTheNodeAndItsFullDisk) {
   ScriptedNode node;
-  const auto answer = [&node](const char* path, const char* body) {
-    node.server.Get(path, [body](const httplib::Request&, httplib::Response& response) {
-      response.set_content(body, "application/json");
-    });
-  };
-  answer("/identity", R"({"nodeID":"a1","bootNumber":2,"state":"normal"})");
-  answer("/readyz", "ready");
-  answer("/members", R"({"nodeID":"a1","members":[{"id":"b2","name":"two"},{"id":"a1","name":"zwei"}]})");
-  answer("/hints", R"({"total":3,"owners":[]})");
+  node.AnswerGet("/identity", R"({"nodeID":"a1","bootNumber":2,"state":"normal"})");
+  node.AnswerGet("/readyz", "ready");
+  node.AnswerGet("/members", R"({"nodeID":"a1","members":[{"id":"b2","name":"two"},{"id":"a1","name":"zwei"}]})");
+  node.AnswerGet("/hints", R"({"total":3,"owners":[]})");
   EXPECT_EQ(Ctl({"status", "--admin", node.endpoint()}).out.find("Disk"), std::string::npos)
       << "the node does not tell";
-  answer("/disk", R"({"capacityBytes":4096,"freeBytes":1024,"dataBytes":2048,"readOnly":true})");
+  node.AnswerGet("/disk", R"({"capacityBytes":4096,"freeBytes":1024,"dataBytes":2048,"readOnly":true})");
   const Outcome status = Ctl({"status", "--admin", node.endpoint()});
   EXPECT_EQ(status.out.find("Node     zwei a1 (ready, boot 2)\n"), 0u) << status.out;
   EXPECT_NE(status.out.find("Disk     1.0 KiB of 4.0 KiB free, 2.0 KiB of data; this node REJECTS WRITES"),
             std::string::npos)
       << status.out;
-  answer("/topology", R"({"clusterID":"c","epoch":7,"partitions":8,"changeID":"join-x","moved":1,"toMove":4,)"
-                      R"("types":[{"name":"tables","policy":"consistent","nVal":3}]})");
+  node.AnswerGet("/topology", R"({"clusterID":"c","epoch":7,"partitions":8,"changeID":"join-x","moved":1,"toMove":4,)"
+                              R"("types":[{"name":"tables","policy":"consistent","nVal":3}]})");
   EXPECT_NE(Ctl({"status", "--admin", node.endpoint()}).out.find("Change   join-x: 1 of 4 partitions"),
             std::string::npos);
   EXPECT_LT(status.out.find("\ntwo "), status.out.find("\nzwei ")) << "sorted by name";
@@ -98,16 +93,11 @@ TEST(Dynamoctl, StatusNamesTheNodeAndItsFullDisk) {
 
 TEST(Dynamoctl, StatusNamesAMajorityThatLiveMembersLackWhileNChanges) {
   ScriptedNode node;
-  const auto answer = [&node](const char* path, const char* body) {
-    node.server.Get(path, [body](const httplib::Request&, httplib::Response& response) {
-      response.set_content(body, "application/json");
-    });
-  };
-  answer("/identity", R"({"nodeID":"a1"})");
-  answer("/members", R"({"members":[{"id":"a1","liveness":"alive"}]})");
-  answer("/hints", "{}");
-  answer("/topology", R"({"types":[{"name":"tables","policy":"consistent","nVal":1,"nNext":3}]})");
-  answer("/safety", R"({"partitions":[{"partition":3,"nVal":3,"owners":3,"ready":1}]})");
+  node.AnswerGet("/identity", R"({"nodeID":"a1"})");
+  node.AnswerGet("/members", R"({"members":[{"id":"a1","liveness":"alive"}]})");
+  node.AnswerGet("/hints", "{}");
+  node.AnswerGet("/topology", R"({"types":[{"name":"tables","policy":"consistent","nVal":1,"nNext":3}]})");
+  node.AnswerGet("/safety", R"({"partitions":[{"partition":3,"nVal":3,"owners":3,"ready":1}]})");
   EXPECT_NE(Ctl({"status", "--admin", node.endpoint()}).out.find("Majority MISSING in 1 partition (3)"),
             std::string::npos);
 }

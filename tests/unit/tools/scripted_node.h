@@ -32,6 +32,11 @@ class ScriptedNode {
     thread_.join();
   }
   std::string endpoint() const { return "127.0.0.1:" + std::to_string(port_); }
+  void AnswerGet(const std::string& path, const std::string& json) {
+    server.Get(path, [json](const httplib::Request&, httplib::Response& response) {
+      response.set_content(json, "application/json");
+    });
+  }
 
   httplib::Server server;
 

@@ -361,15 +361,17 @@ Async<Result<Items>> ReadWithOneCall(Catalog* catalog, const std::vector<TableGe
   co_return Items(std::make_move_iterator(found->begin()), std::make_move_iterator(found->end()));
 }
 
-// Rule 17: a transaction that only checks the items, and returns them. Returns no items if it does not commit.
-Async<Items> ReadUnderLocks(Catalog* catalog, const std::vector<TableGet>* gets, TimePoint deadline) {
+// Rule 17: a transaction that only checks the items, and returns them. Returns no items if another transaction
+// cancels it.
+Async<Result<Items>> ReadUnderLocks(Catalog* catalog, const std::vector<TableGet>* gets, TimePoint deadline) {
   std::vector<TableWrite> checks;
   for (const TableGet& get : *gets)
     checks.push_back(
         {get.table, {.kind = WriteItem::Kind::kCheck, .item = get.key, .returns = WriteItem::Returns::kAllOld}});
   const Result<Transacted> checked = co_await RunTransaction(catalog, std::move(checks), /*token=*/"", deadline);
   Items items;
-  if (!checked || checked->outcome != Transacted::Outcome::kCommitted) co_return items;
+  if (!checked) co_return NotApplied(checked.error());
+  if (checked->outcome != Transacted::Outcome::kCommitted) co_return items;
   for (size_t i = 0; i < gets->size(); ++i) {
     const Item& whole = checked->writes[i]->attributes;
     items.emplace_back(whole.empty() ? Got() : Got{ProjectOrAll(whole, (*gets)[i].projection), ItemSize(whole)});
@@ -420,8 +422,9 @@ Async<Result<std::vector<std::optional<Got>>>> ReadAtOneMoment(Catalog* catalog,
     if (unchanged == gets.size()) co_return items;
     if (round < kReadsOfAnItemMax) continue;
     if (size > bytes_max) co_return Fail(NoRoomForItems());
-    Items locked = co_await ReadUnderLocks(catalog, &gets, deadline);
-    co_return locked.empty() ? std::move(items) : std::move(locked);
+    Result<Items> locked = co_await ReadUnderLocks(catalog, &gets, deadline);
+    if (locked && locked->empty()) co_return items;
+    co_return locked;
   }
 }
 

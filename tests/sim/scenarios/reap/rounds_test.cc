@@ -95,6 +95,15 @@ TEST_F(ReaperTest, TakesTwoGenerationsAndNoneIfThereIsNothingToReap) {
   for (size_t node = 0; node < 4; ++node) EXPECT_EQ(At(node), 2u) << node;
 }
 
+TEST_F(ReaperTest, BeginsNoRoundBesideAMemberWhoseVolumeHasGoneBack) {
+  ASSERT_FALSE(Raise(walk_[3], 2).has_value());
+  cluster_.RunFor(10s);
+  Must(cluster_.Put(walk_[0], kKey, "milk"));
+  Must(cluster_.Delete(walk_[0], kKey));
+  cluster_.RunFor(10s);
+  EXPECT_EQ(cluster_.Sample("dynamo_reap_rounds_abandoned_total"), 0u);
+}
+
 TEST(ReaperOfTwoNs, SearchesAgainForYoungTombstonesOfOneN) {
   SimClusterConfig config = ReapingEvery(2s);
   config.service.reap_age_min = 10s;

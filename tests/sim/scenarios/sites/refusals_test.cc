@@ -1,6 +1,7 @@
 // A site serves only what it has, and takes only writes that can reach the other sites.
 #include <gmock/gmock.h>
 
+#include "node/service/shard/shard.h"
 #include "tests/sim/scenarios/sites/shared_sites.h"
 
 namespace dynamo::sim {
@@ -32,6 +33,16 @@ TEST(SiteRefusals, FirstSiteServesItsTypesBeforeAnotherSiteExists) {
   group.world.RunFor(5s);
   EXPECT_TRUE(group.Put("a"));
   EXPECT_EQ(group.Has("a"), true);
+  EXPECT_THAT(group.RunJob("a", "backup", BackupJob()).gaps, testing::IsEmpty());
+}
+
+TEST(SiteRefusals, BatchThatWasOnItsWayToARemovedSiteIsDropped) {
+  SitesHoldOnlyWithout("batch-for-removed-site-stays", {.nodes = 1, .n_val = 1}, [](SharedSites& group) {
+    group.PutAndCopyBatch(SharedSites::kForGood);
+    Must(group.Change("a", ChangeSites{ChangeSites::Kind::kRemove, "b"}));
+    group.world.RunFor(1min);
+    return group["a"].node(0).service().shard(0).sites().senders.at("b").queued_bytes() == 0;
+  });
 }
 
 TEST(SiteRefusals, RemovedSiteTakesNoWritesUntilItGoesOnAlone) {

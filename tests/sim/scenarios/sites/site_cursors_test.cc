@@ -1,4 +1,4 @@
-// The rules 18 to 20 of docs/dev/sites.md: a comparison reads what has changed, unless the other site may have lost
+// The rules 18 to 21 of docs/dev/sites.md: a comparison reads what has changed, unless the other site may have lost
 // data.
 #include "node/service/shard/shard.h"
 #include "tests/sim/scenarios/sites/shared_sites.h"
@@ -61,6 +61,21 @@ TEST(SiteCursors, EndWhenTheOtherSiteReturnsWithOlderVolumes) {
     group.RestartWith("b", &SimDisk::RestoreSnapshot);
     group.world.RunFor(2min);
     return group.Has("b") == true;
+  });
+}
+
+TEST(SiteCursors, DoNotHideATombstoneThatOnlyTheOtherSiteHasRemoved) {
+  SitesHoldOnlyWithout("leftover-not-offered", {}, [](SharedSites& group) {
+    group.network.watch = [lost = false](auto&, auto&, const peer::Request& request) mutable {
+      const bool is_first_reap = request.site_step().kind() == peer::SiteStep::REAP && !std::exchange(lost, true);
+      return is_first_reap ? SharedSites::kForGood : Duration(0);
+    };
+    group.Put("a");
+    group.Delete("a");
+    EXPECT_TRUE(group.world.RunUntil([&group] { return group.Objects("a") == 0; }, group.world.now() + 1min));
+    EXPECT_GT(group.Objects("b"), 0u);
+    group.world.RunFor(1min);
+    return group.Objects("a") + group.Objects("b") == 0;
   });
 }
 
