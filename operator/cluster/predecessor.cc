@@ -20,7 +20,8 @@ using State = Predecessor::State;
 
 // Twelve rounds. The operator measures it by its own clock, since the times in the log are those of other machines.
 constexpr WallMicros kSilenceOfALostCluster = 2 * WallMicros{60'000'000};
-// A log is further behind a backup only if it has failed.
+// A backup waits for the log to reach its tables. A log is further behind a backup without tables only if it has
+// failed.
 constexpr uint64_t kBackupAheadMaxMs = 5 * uint64_t{60'000};
 
 constexpr std::array<std::pair<State, std::string_view>, 3> kStateNames = {
@@ -52,7 +53,7 @@ std::optional<std::string> WhyUnusable(const admin::Backups& folder) {
   if (folder.log_cluster_id.empty()) return "nodes of release 0.3.0 do not tell whether that cluster runs";
   const uint64_t end_ms = folder.log.back().latest_ms;
   for (const admin::Backups::Summary& backup : folder.backups) {
-    if (backup.began_ms > end_ms + kBackupAheadMaxMs)
+    if (backup.cut_ms > end_ms || backup.began_ms > end_ms + kBackupAheadMaxMs)
       return fmt::format("it ends at {}, and the backup {} is later", admin::MomentText(end_ms), backup.id);
   }
   return std::nullopt;

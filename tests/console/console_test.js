@@ -419,6 +419,8 @@ test('reads keys and listings each time they are opened', async () => {
     await page.getByRole('heading', { name: 'Jobs' }).waitFor();
     await page.goBack();
   };
+  await page.goto(`${kPrefixed}#keys/default/again/k`);
+  await see(page, 'There is no such key.');
   await page.goto(`${kPrefixed}#keys/lww/again/k`);
   await see(page, 'There is no such key.');
   for (const [i, reopen] of [find, leaveAndReturn].entries()) {

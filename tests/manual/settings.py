@@ -26,6 +26,8 @@ SETTING = re.compile(r"^  --(?P<name>\S+) [^\s=]+(?:=(?P<default>\S+))?(?:\s+(?P
 # What a node takes for a value of the kind, or a bit more. Kubernetes replaces $(NAME). The operator reads sizes and durations.
 PATTERNS = {"NUMBER": "^[0-9]|[$][(]", "LEVEL": "^(?i:debug|info|warn|warning|error)$|[$][(]",
             "MODE": "^(?i:off|no|false|optional|required)$|[$][(]", "true|false": "^(?i:true|false)$|[$][(]"}
+PATTERNS_OF_SETTINGS = {"backup-s3-endpoint": "://|[$][(]", "backup-s3-encryption": "^(AES256$|aws:kms$|arn:)|[$][(]",
+                        "dynamodb-allowed-origins": "://|[*]|[$][(]"}
 SCALARS = ("NUMBER", "BYTES", "MS", "LEVEL", "TEXT")
 
 
@@ -64,8 +66,10 @@ def decided_settings() -> list[str]:
 def field_of(name: str, kind: str) -> str:
     """A schema has no type for what may be a Boolean or a text."""
     schema = "x-kubernetes-int-or-string: true" if kind in SCALARS else "x-kubernetes-preserve-unknown-fields: true"
-    pattern = f', pattern: "{PATTERNS[kind]}"' if kind in PATTERNS else ""
-    return f"{INDENT}{name}: {{{schema}{pattern}, description: See docs/reference/settings.md.}}\n"
+    pattern = PATTERNS_OF_SETTINGS.get(name) or PATTERNS.get(kind)
+    if pattern:
+        schema += f', pattern: "{pattern}"'
+    return f"{INDENT}{name}: {{{schema}, description: See docs/reference/settings.md.}}\n"
 
 
 def fields_of(help_text: str) -> str:

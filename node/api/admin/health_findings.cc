@@ -69,11 +69,11 @@ class HealthCheck {
 
   Remedy ForDownMember(const admin::Member& member) const {
     if (!cluster_->in_pods()) {
-      return {
-          fmt::format("Start it again, or check its network if it is running. {} says what happened. If its disk is "
-                      "lost, replace the node.",
-                      LogOf(member)),
-          kReplacePage};
+      return {fmt::format(
+                  "Start it again, or check its network and its disk if it is running. {} says what happened. If its "
+                  "disk is lost, replace the node.",
+                  LogOf(member)),
+              kReplacePage};
     }
     return {fmt::format("{} shows whether it is running, and if not, why. If it is running, check the network and its "
                         "policies for port 8099. The operator replaces a lost volume.",

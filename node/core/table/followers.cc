@@ -51,10 +51,30 @@ void Followers::Review(TimePoint now) {
   const auto is_current = [now](const auto& follower) { return !follower.second.IsBehind(now); };
   std::erase_if(relays_, is_current);
   std::erase_if(replicas_, is_current);
+  std::erase_if(rations_, [now](const auto& table) { return table.second < now; });
+}
+
+bool Followers::IsRationed(const FollowedWrite& write) const {
+  return (log_is_far_behind_ && write.in_log > 0) || write.relay_delay > kRelayIsFarBehindAfter;
+}
+
+bool Followers::Refuses(const FollowedWrite& write, TimePoint now) const {
+  if (!IsRationed(write)) return false;
+  const auto used_until = rations_.find(write.table);
+  return used_until != rations_.end() && used_until->second > now + WriterPace::kPauseMax;
+}
+
+Duration Followers::PauseForRation(const FollowedWrite& write, TimePoint now) {
+  if (!IsRationed(write)) return {};
+  TimePoint& used_until = rations_[write.table];
+  const TimePoint begins = std::max(used_until, now);
+  const FractionalSeconds takes(static_cast<double>(write.in_feed) / WriterPace::kBytesPerSecondMin);
+  used_until = begins + std::chrono::duration_cast<Duration>(takes);
+  return std::max(begins - now - WriterPace::kBurst, Duration(0));
 }
 
 Duration Followers::PauseFor(const FollowedWrite& write, TimePoint now) {
-  Duration pause = log_.PauseFor(write.table, write.in_log, now);
+  Duration pause = std::max(PauseForRation(write, now), log_.PauseFor(write.table, write.in_log, now));
   if (const auto relay = relays_.find(write.partition); relay != relays_.end())
     pause = std::max(pause, relay->second.PauseFor(write.table, write.in_feed, now));
   for (auto at = replicas_.lower_bound({write.table, 0}); at != replicas_.end() && at->first.first == write.table; ++at)

@@ -1,7 +1,8 @@
 // Slows down the writers of a table while something that follows its writes is behind: the relay to indexes and
 // streams, the log, or a replica at another site (docs/dev/tables.md).
 //
-// No write is refused. Its answer waits, so that the writers together go at half the pace of the follower.
+// The answer to a write waits, so that the writers together go at half the pace of the follower. Only a follower that
+// is far behind has writes refused.
 #pragma once
 
 #include <cstdint>
@@ -51,18 +52,29 @@ struct FollowedWrite {
   uint64_t table = 0;
   uint32_t partition = 0;
   uint64_t in_feed = 0, in_log = 0, in_outbox = 0;
+  Duration relay_delay{0};  // Of the partition; zero unless the write has changes for the relay.
 };
 
-// Those of one shard.
+// Those of one shard. While a follower is far behind, each table that feeds it has a ration of
+// WriterPace::kBytesPerSecondMin. Unlike a pace, that needs no measurement, and holds for any number of clients.
 class Followers {
  public:
+  static constexpr Duration kRelayIsFarBehindAfter = std::chrono::seconds(5);
+
   WriterPace& Relay(uint32_t partition) { return relays_[partition]; }
   WriterPace& Log() { return log_; }
   WriterPace& Replica(uint64_t table, uint64_t receiver) { return replicas_[{table, receiver}]; }
 
+  // Its backlog is near the limit.
+  void SetLogIsFarBehind(bool is_far_behind) { log_is_far_behind_ = is_far_behind; }
+
   // Drops the followers that are not behind. Call it once a second.
   void Review(TimePoint now);
-  bool MayBeBehind(TimePoint now) const { return !relays_.empty() || !replicas_.empty() || log_.IsBehind(now); }
+  bool MayBeBehind(TimePoint now) const {
+    return !relays_.empty() || !replicas_.empty() || log_.IsBehind(now) || log_is_far_behind_;
+  }
+  // The table is further ahead of its ration than a pause makes up for.
+  bool Refuses(const FollowedWrite& write, TimePoint now) const;
   // The slowest follower of the write decides.
   Duration PauseFor(const FollowedWrite& write, TimePoint now);
 
@@ -71,6 +83,12 @@ class Followers {
   void OnReplicaProgress(uint64_t table, uint64_t receiver, uint64_t bytes);
 
  private:
+  bool IsRationed(const FollowedWrite& write) const;
+  Duration PauseForRation(const FollowedWrite& write, TimePoint now);
+
+  // For each table: until when its writes so far have used its ration.
+  std::map<uint64_t, TimePoint> rations_;
+  bool log_is_far_behind_ = false;
   std::map<uint32_t, WriterPace> relays_;
   WriterPace log_;
   std::map<std::pair<uint64_t, uint64_t>, WriterPace> replicas_;

@@ -168,7 +168,13 @@ class ProcedureRun {
   Result<PlannedWrite> Plan(WriteItem write, size_t key) {
     Result<PlannedWrite> planned = PlanChange(std::move(write), key);
     if (!planned || !planned->change || surroundings_->followers == nullptr) return planned;
-    const Duration pause = surroundings_->followers->PauseFor(Followed(*planned->change), surroundings_->steady_now);
+    const FollowedWrite followed = Followed(*planned->change);
+    if (surroundings_->followers->Refuses(followed, surroundings_->steady_now)) {
+      return Fail({Errc::kOverloaded,
+                   "overload: the table is written faster than its indexes, its stream or the log can follow",
+                   Effect::kNone});
+    }
+    const Duration pause = surroundings_->followers->PauseFor(followed, surroundings_->steady_now);
     if (pause > Duration(0)) planned->written.pause_us = pause.count();
     return planned;
   }
@@ -176,7 +182,10 @@ class ProcedureRun {
   FollowedWrite Followed(const ItemChange& change) const {
     const uint64_t whole = change.key.size() + change.item.size();
     FollowedWrite write{schema_.id, partition()};
-    if (!change.relayed.empty()) write.in_feed = Encode(change.relayed).size();
+    if (!change.relayed.empty()) {
+      write.in_feed = Encode(change.relayed).size();
+      write.relay_delay = surroundings_->feed_delay;
+    }
     if (fence_.Logs()) {
       write.in_feed += whole;
       write.in_log = write.in_feed;

@@ -17,6 +17,7 @@
 #include "node/protocol/protocol_versions.h"
 #include "node/service/backup/restored_tables.h"
 #include "node/service/backup/running_mark.h"
+#include "node/service/backup/stored_log.h"
 #include "node/service/backup/table_cut.h"
 #include "node/service/values/table/catalog.h"
 #include "node/service/values/table/tables.h"
@@ -153,6 +154,9 @@ Async<Status> BackupCreation::WriteContent() {
     progress_->cut_us = manifest_.cut().time_us();
   }
   co_await reader.End();
+  // The tables of a lost cluster come from the end of its log, which must not lack what its last backup has.
+  if (!is_base_ && manifest_.has_cut())
+    co_await AwaitTimeInLog(node_->shard, progress_->job.url, manifest_.cut().time_us());
   co_return written;
 }
 

@@ -328,8 +328,10 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, std::set<std::s
     // Other keys of a type that was there go by these properties, too.
     const bool restores_all = job.key.empty() && (job.bucket.empty() || !bucket.empty());
     if (!restores_all && !new_types.contains(type)) continue;
-    // Those that were reset in this cluster stay so.
-    if (!wanted || existing.contains(name) || IsEmpty(entry.set)) continue;
+    // Those that were reset in this cluster stay so, unless the deletion of their type has reset them.
+    const auto own = existing.find(name);
+    const bool is_chosen_here = own != existing.end() && (!IsEmpty(own->second.set) || !new_types.contains(type));
+    if (!wanted || is_chosen_here || IsEmpty(entry.set)) continue;
     const Status set = bucket.empty() ? co_await requests_->SetTypeProperties(type, entry.set)
                                       : co_await requests_->SetProperties(type, bucket, entry.set);
     if (set) continue;

@@ -75,6 +75,9 @@ Async<Result<std::vector<table::Definition>>> ReadDefinitions(LocalShard* shard,
   co_return definitions;
 }
 
+// `source`: the id of a backup, or a cut of the log.
+uint64_t HashOfSource(const auto& source, uint64_t table_id) { return HashOf(table::Encode(source, table_id)).low; }
+
 table::Definition ForRestore(table::Definition definition, const BackupJob& job, table::Stamp cut, uint64_t run) {
   if (!job.as.empty() && job.as != definition.name) {
     definition.name = job.as;
@@ -82,7 +85,7 @@ table::Definition ForRestore(table::Definition definition, const BackupJob& job,
   }
   definition.restored_by = run;
   const uint64_t id = definition.schema.id;
-  definition.restored_from = HashOf(job.reads_log() ? table::Encode(cut, id) : table::Encode(job.backup, id)).low;
+  definition.restored_from = job.reads_log() ? HashOfSource(cut, id) : HashOfSource(job.backup, id);
   return AsEmptyTable(std::move(definition));
 }
 
@@ -205,6 +208,10 @@ table::Definition AsEmptyTable(table::Definition definition) {
     index.state = table::State::kActive;
   }
   return definition;
+}
+
+bool IsRestoredFrom(const table::Definition& restored, const std::string& backup, uint64_t table_id) {
+  return restored.restored_from == HashOfSource(backup, table_id);
 }
 
 Async<Result<std::vector<table::Definition>>> ReadWholeTables(LocalShard* shard, const peer::BackupManifest* manifest,

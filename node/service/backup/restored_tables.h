@@ -15,6 +15,9 @@ namespace dynamo {
 // What a restore creates for a table with this definition.
 table::Definition AsEmptyTable(table::Definition definition);
 
+// Whether `restored` was made from the table with this id in that backup.
+bool IsRestoredFrom(const table::Definition& restored, const std::string& backup, uint64_t table_id);
+
 // The tables that a restore of all of the manifest creates. `url`: as FolderUrlOf. Both pointers outlive the call.
 Async<Result<std::vector<table::Definition>>> ReadWholeTables(LocalShard* shard, const peer::BackupManifest* manifest,
                                                               std::string url);

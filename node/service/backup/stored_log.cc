@@ -193,6 +193,20 @@ Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job) {
   }
 }
 
+Async<> AwaitTimeInLog(const ShardContext* shard, std::string url, WallMicros time) {
+  const Duration patience = 3 * shard->config->log_round_interval;
+  const Result<StoredLog> log = co_await OpenLog(shard, std::move(url));
+  if (!log || !log->is_own) co_return;
+  for (const TimePoint until = shard->Now() + patience; shard->Now() < until;) {
+    const Result<peer::LogState> state = co_await ReadLastState(log->storage);
+    const LogWindow window = state ? IntervalsOf(*state) : LogWindow();
+    if (window.empty() || !IsCurrent(*state) || window.back().latest_us >= time) co_return;
+    // A log that was stopped looks current in its folder.
+    if (time - window.back().latest_us > static_cast<WallMicros>(patience.count())) co_return;
+    co_await shard->env.Sleep(kLookForRoundEvery);
+  }
+}
+
 Async<Status> ExtendCut(const ShardContext* shard, PlaceInLog place, peer::BackupManifest* manifest) {
   const peer::LogBase& base = place.base;
   CutExtension cut(base, manifest->cut(), place.stamp, place.time_us);

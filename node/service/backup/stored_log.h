@@ -52,6 +52,8 @@ struct PlaceInLog {
 };
 // The job has a time or a pin. Waits up to a minute for this cluster's log to reach it. kNotFound: the log lacks it.
 Async<Result<PlaceInLog>> FindInLog(const ShardContext* shard, BackupJob job);
+// Waits for some rounds if this cluster's log in the folder is about to reach the time.
+Async<> AwaitTimeInLog(const ShardContext* shard, std::string url, WallMicros time);
 // Extends the cut in the manifest of the base to the place. `manifest` outlives the call.
 Async<Status> ExtendCut(const ShardContext* shard, PlaceInLog place, peer::BackupManifest* manifest);
 

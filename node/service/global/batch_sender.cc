@@ -9,6 +9,8 @@ namespace {
 constexpr Duration kPauseForABatch = std::chrono::milliseconds(8);
 constexpr size_t kInFlightMax = 16, kSamplesMax = 64;
 constexpr size_t kOutboxBatchBytes = 2 * ValueRoom::kSmallBytes;
+// Only an item shows whether it has space again.
+constexpr Duration kPauseForAFullReceiver = std::chrono::seconds(15);
 constexpr Duration kCursorStoredAfter = std::chrono::seconds(5);
 // A receiver that restarts asks for a batch. This covers the loss of that message.
 constexpr Duration kProbeEvery = std::chrono::minutes(10);
@@ -277,6 +279,12 @@ void BatchSender::OnFailure(const Error& error) {
     return;
   }
   error_ = error.message;
+  if (error.code == Errc::kReadOnly) {
+    keys_max_ = 1;
+    has_failed_ = true;
+    try_at_ = shard_->Now() + kPauseForAFullReceiver;
+    return;
+  }
   if (!std::exchange(has_failed_, true) || in_flight_ == 0) try_at_ = shard_->Now() + backoff_.Next();
 }
 

@@ -10,6 +10,7 @@ namespace {
 
 // Each round renews it, also while the destination is down. It outlasts a cluster that is switched off for a weekend.
 constexpr Duration kLogLease = std::chrono::hours(7 * 24);
+constexpr uint64_t kLargeRoundBytes = 8u << 20;
 
 Duration PauseMaxOf(const ShardContext& shard) { return 6 * shard.config->log_round_interval; }
 
@@ -54,7 +55,9 @@ Async<Result<Duration>> LogRounds::Turn() {
                                             : BeginReader();
   const Status done = co_await record_->NoteOutcome(&peer::LogState::mutable_round_error, co_await std::move(step));
   if (!done) co_return Fail(done.error());
-  const bool is_steady = state->has_begun() && record_->last_seen().has_begun();
+  // The changes of a round stay on the disks until the next one begins.
+  const peer::LogState& after = record_->last_seen();
+  const bool is_steady = state->has_begun() && after.has_begun() && after.backlog_bytes() < kLargeRoundBytes;
   co_return is_steady ? std::max(Job::kNoPause, began + interval - shard_->Now()) : Job::kNoPause;
 }
 

@@ -42,7 +42,7 @@ void ApplySettings(const LogSettings& settings, WallMicros now, peer::LogState* 
 }
 
 // Whether `own` has the history of `logged`, which has the same name in the log of another cluster. A table that an
-// application has created anew does not. Which time was restored is the administrator's choice.
+// application has created anew does not. Which time of the log was restored is the administrator's choice.
 bool Continues(const table::Definition& own, const table::Definition& logged) {
   if (own.state != table::State::kActive) return false;
   const bool is_restored = own.restored_from != 0;
@@ -50,6 +50,30 @@ bool Continues(const table::Definition& own, const table::Definition& logged) {
   // The cluster takes its log back from a copy.
   const bool is_original = logged.restored_from != 0 && own.created_us < logged.created_us;
   return is_restored || is_seeded || is_original;
+}
+
+Error RestoredFromOlderBackup(const std::string& table, const std::string& backup) {
+  return {Errc::kConflict,
+          fmt::format("the table {} was restored from the backup {}, and the log goes further. Delete the table and "
+                      "restore it from the log before you take the log over; or use another folder",
+                      table, backup)};
+}
+
+// The ids of the backups in the folder whose tables are from before the end of its log.
+Async<Result<std::vector<std::string>>> BackupsBeforeEndOfLog(const ShardContext* shard, std::string url,
+                                                              BackupStoragePtr log) {
+  const Result<peer::LogState> state = co_await ReadLastState(std::move(log));
+  if (!state) co_return Fail(state.error());
+  const Result<BackupStoragePtr> folder = shard->env.backups->Open(url);
+  if (!folder) co_return Fail(folder.error());
+  const Result<std::vector<StoredBackup>> backups = co_await ReadBackups(*folder);
+  if (!backups) co_return Fail(backups.error());
+  const LogWindow window = IntervalsOf(*state);
+  std::vector<std::string> ids;
+  for (const auto& [id, manifest] : *backups) {
+    if (manifest && !window.empty() && manifest->cut_us < window.back().latest_us) ids.push_back(id);
+  }
+  co_return ids;
 }
 
 Error NotRestored(const std::vector<std::string>& names) {
@@ -90,13 +114,19 @@ Async<Result<std::vector<table::Definition>>> Recovery::LastTablesOf(std::string
 
 // Otherwise the latest time of the log would lack the data of these tables.
 Async<Status> Recovery::CheckHasTablesOf(std::string url, BackupStoragePtr storage) {
-  const auto logged = co_await LastTablesOf(std::move(url), std::move(storage));
+  const auto logged = co_await LastTablesOf(url, storage);
   if (!logged) co_return Fail(logged.error());
+  const auto older_backups = co_await BackupsBeforeEndOfLog(shard_, std::move(url), std::move(storage));
+  if (!older_backups) co_return Fail(older_backups.error());
   std::vector<std::string> lacking;
   for (const table::Definition& table : *logged) {
     const Result<table::TablePtr> own = co_await tables_->Load(table.name, tables_->NewDeadline());
     if (!own && own.error().code != Errc::kNotFound) co_return Fail(own.error());
     if (!own || !Continues((*own)->definition, table)) lacking.push_back(table.name);
+    for (const std::string& backup : *older_backups) {
+      if (own && IsRestoredFrom((*own)->definition, backup, table.schema.id))
+        co_return Fail(RestoredFromOlderBackup(table.name, backup));
+    }
   }
   if (lacking.empty()) co_return Status{};
   co_return Fail(NotRestored(lacking));

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <vector>
 
 namespace dynamo::op {
@@ -58,6 +59,12 @@ Result<std::string> LastBackupBefore(const admin::Backups& folder, uint64_t time
                             backup.id, admin::MomentText(time_ms), backup.unreadable));
   }
   return last.id;
+}
+
+Result<std::string> LastBackup(const admin::Backups& folder, uint64_t log_end_ms) {
+  uint64_t end_ms = log_end_ms;
+  for (const Summary& backup : folder.backups) end_ms = std::max(end_ms, backup.ended_ms);
+  return LastBackupBefore(folder, end_ms);
 }
 
 }  // namespace dynamo::op

@@ -32,5 +32,7 @@ Result<uint64_t> TimeInLog(const admin::Backups& folder, const std::string& url,
 // The id of the last backup that had ended by that time; empty: there is none. kCorrupt: it may be one that cannot be
 // read.
 Result<std::string> LastBackupBefore(const admin::Backups& folder, uint64_t time_ms);
+// As LastBackupBefore, but also one that has ended after the end of the log.
+Result<std::string> LastBackup(const admin::Backups& folder, uint64_t log_end_ms);
 
 }  // namespace dynamo::op

@@ -165,7 +165,8 @@ Result<RestorePoint> ChooseIn(const admin::Backups& folder, const Job& job) {
   const Result<uint64_t> time_ms = TimeInLog(folder, job.asks.url, job.time);
   if (!time_ms) return Fail(time_ms.error());
   Result<std::string> backup = job.asks.backup;
-  if (job.of_operator && job.asks.backup.empty()) backup = LastBackupBefore(folder, *time_ms);
+  if (job.of_operator && job.asks.backup.empty())
+    backup = job.time == kLatestTime ? LastBackup(folder, *time_ms) : LastBackupBefore(folder, *time_ms);
   if (!backup) return Fail(backup.error());
   return RestorePoint{*backup, admin::MomentText(*time_ms)};
 }

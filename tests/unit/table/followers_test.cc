@@ -84,5 +84,23 @@ TEST(Followers, SlowOnlyTheWritesThatTheyFollow) {
   EXPECT_FALSE(followers.MayBeBehind(now));
 }
 
+TEST(Followers, RationsRefuseOnlyTheTableThatPausesCannotHoldBack) {
+  const TimePoint now = TimePoint() + 1h;
+  const FollowedWrite busy{.table = kBusy, .in_feed = kMegabyte, .in_log = kMegabyte};
+  const FollowedWrite quiet{.table = kQuiet, .in_feed = 100, .in_log = 100};
+  Followers followers;
+  followers.SetLogIsFarBehind(true);
+  EXPECT_FALSE(followers.Refuses(busy, now));
+  EXPECT_EQ(followers.PauseFor(busy, now), 0s);
+  EXPECT_TRUE(followers.Refuses(busy, now));
+  EXPECT_FALSE(followers.Refuses(quiet, now));
+  EXPECT_EQ(followers.PauseFor(quiet, now), 0s);
+  EXPECT_FALSE(followers.Refuses(busy, now + 7s));
+  EXPECT_GT(followers.PauseFor(busy, now + 7s), 0s);
+  followers.SetLogIsFarBehind(false);
+  EXPECT_FALSE(followers.Refuses(busy, now + 7s));
+  EXPECT_TRUE(followers.Refuses({.table = kBusy, .in_feed = 100, .relay_delay = 6s}, now + 7s));
+}
+
 }  // namespace
 }  // namespace dynamo::table

@@ -115,7 +115,7 @@ async function readObject(type, bucket, key) {
     headers: { Accept: 'multipart/mixed;always, */*;q=0.5' },
   });
   const context = response.headers.get('X-Riak-Vclock');
-  if (response.status === 404) return { missing: true, context };
+  if (response.status === 404) return { missing: true, deleted: isDeleted(response), context };
   if (context === null) throw notOfNode(response);
   const body = new Uint8Array(await response.arrayBuffer());
   const siblings =
@@ -585,7 +585,7 @@ function missingView([type, bucket, key]) {
 function valuesView(names, object, changed) {
   if (!object || object.reading) return h('p', { class: 'soft' }, 'Reading.');
   if (object.problem) return problemView(object.problem);
-  if (object.missing) return object.context ? h('p', null, 'Deleted.') : missingView(names);
+  if (object.missing) return object.deleted ? h('p', null, 'Deleted.') : missingView(names);
   if (object.redis) return redisKeyView(object);
   if (object.data) return dataView(object.data);
   const { siblings, refused, version } = object;

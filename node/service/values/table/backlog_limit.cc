@@ -8,19 +8,38 @@ namespace {
 // The key index has a second copy of each small entry.
 constexpr uint64_t kCopiesOfAnEntry = 2;
 
+Bytes CursorOfSlowestReader(const Fence& fence) {
+  std::optional<Bytes> lowest;
+  for (const FeedCursor& cursor : fence.cursors) {
+    if (cursor.lease && (!lowest || cursor.through < *lowest)) lowest = cursor.through;
+  }
+  return lowest.value_or(Bytes());
+}
+
 }  // namespace
 
-BacklogLimit::BacklogLimit(LocalShard* shard, const consistent::Groups* groups)
+BacklogLimit::BacklogLimit(LocalShard* shard, const consistent::Groups* groups, Followers* followers)
     : shard_(shard),
       groups_(groups),
+      followers_(followers),
       bytes_(shard->env.metrics->gauge("dynamo_table_log_backlog_bytes",
                                        "Estimated disk space of the changes that wait for the log or a backup.")),
       limit_(shard->env.metrics->gauge("dynamo_table_log_backlog_limit_bytes",
                                        "Backlog above which the log gets a hole; 0 until a change has waited.")) {}
 
 void BacklogLimit::OnFence(PartitionId partition, const Fence& fence) {
-  if (fence.Logs()) readers_[partition].cursors = fence.cursors;
-  if (!fence.Logs()) readers_.erase(partition);
+  if (!fence.Logs()) {
+    readers_.erase(partition);
+    return;
+  }
+  Fence& known = readers_[partition];
+  if (CursorOfSlowestReader(known) != CursorOfSlowestReader(fence)) advanced_at_ = shard_->Now();
+  known.cursors = fence.cursors;
+}
+
+void BacklogLimit::OnAppended() {
+  constexpr Duration kReviewEvery = std::chrono::milliseconds(100);
+  if (!readers_.empty() && shard_->Now() >= reviewed_at_ + kReviewEvery) Review();
 }
 
 void BacklogLimit::Review() {
@@ -33,6 +52,15 @@ void BacklogLimit::Review() {
   const auto on_disk = static_cast<int64_t>(kCopiesOfAnEntry * waiting);
   bytes_.Add(on_disk - std::exchange(counted_, on_disk));
   if (on_disk > 0) limit_.Set(LimitOfNode());
+  reviewed_at_ = shard_->Now();
+  followers_->SetLogIsFarBehind(NeedsRationing());
+}
+
+bool BacklogLimit::NeedsRationing() const {
+  // A reader of a slow destination advances after each round, which copies for 20 s and then stores its last file.
+  constexpr Duration kStandsStillAfter = std::chrono::minutes(1);
+  const int64_t limit = limit_.value();
+  return limit > 0 && bytes_.value() > limit / 2 && shard_->Now() < advanced_at_ + kStandsStillAfter;
 }
 
 int64_t BacklogLimit::LimitOfNode() const {

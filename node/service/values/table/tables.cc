@@ -34,7 +34,7 @@ struct Tables::Parts {
       : calls(shard, groups),
         catalog(&calls),
         sizes(shard, &catalog),
-        backlog(shard, groups),
+        backlog(shard, groups, &calls.followers()),
         floors(&calls, std::bind_front(&BacklogLimit::OnFence, &backlog)),
         parked(shard->env.metrics->gauge(
             "dynamo_table_parked_targets",
@@ -191,9 +191,10 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   }
   surroundings.reserve_is_low = IsReserveLow(shard_, surroundings.layout, *view);
   surroundings.steady_now = shard_->Now();
+  const bool may_be_behind = parts_->calls.followers().MayBeBehind(surroundings.steady_now) ||
+                             surroundings.feed_delay > Followers::kRelayIsFarBehindAfter;
   // A coordinator of release 0.3.0 takes an answer with a pause for malformed.
-  if (parts_->calls.followers().MayBeBehind(surroundings.steady_now) &&
-      CheckMembersSupport(*shard_->view(), kRelease040Version, "pauses of writers"))
+  if (may_be_behind && CheckMembersSupport(*shard_->view(), kRelease040Version, "pauses of writers"))
     surroundings.followers = &parts_->calls.followers();
   surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
   surroundings.backlog_max = parts_->backlog.PartitionMax();
@@ -210,6 +211,7 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   parts_->unpaid_sweep_bytes += surroundings.swept_bytes;
   if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
   if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
+  if (surroundings.added_to_feed) parts_->backlog.OnAppended();
   if (surroundings.added_lock && jobs != nullptr) jobs->locks.OnLocked();
   if (auto* const probed = surroundings.probed_prefix ? parts_->JobsOf(*surroundings.probed_prefix) : nullptr)
     probed->relay.StoreCursorSoon();

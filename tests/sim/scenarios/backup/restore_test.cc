@@ -230,6 +230,21 @@ TEST(Restore, OfAPartChangesNoPropertyOfOtherKeys) {
   }
 }
 
+TEST(Restore, DeletedTypeReturnsWithItsProperties) {
+  TestCluster cluster(ReapingOften());
+  RequestHandler& requests = cluster.node(0).service().requests(0);
+  Must(cluster.Change(0, CreateBucketType{"carts", {}}));
+  BucketPropertiesChange change;
+  change.w = QuorumValue::One();
+  Must(cluster.Await(requests.SetProperties("carts", "b", change)));
+  EXPECT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).error, "");
+  Must(cluster.Change(0, DeleteBucketType{"carts"}));
+  cluster.RunFor(std::chrono::seconds(10));
+
+  EXPECT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kRestore)).error, "");
+  EXPECT_EQ(Must(cluster.Await(requests.GetProperties("carts", "b"))).w, QuorumValue::One());
+}
+
 TEST(Restore, NewClusterGetsTypesPropertiesAndObjects) {
   TestCluster old(ReapingOften());
   Must(old.Change(0, CreateBucketType{"pairs", {.n_val = 2}}));

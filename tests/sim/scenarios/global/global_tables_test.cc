@@ -549,5 +549,28 @@ TEST(GlobalTables, ChangedCallsEndNoNodeAndReachNoOtherTable) {
   Must(group.At("b", group.TablesAt("b").Write(table, {.item = group.Order("k")}, group.DeadlineAt("b"))));
 }
 
+// Of a backlog of 1 MB, in one minute.
+size_t BytesSentToAFullReplica(std::string_view bug) {
+  GlobalSites group(bug);
+  for (size_t node = 0; node < 3; ++node) group["b"].node(node).disk().SetLittleSpace(1u << 20);
+  group.world.RunFor(5s);
+  for (int i = 0; i < 200; ++i) Must(group.Write("a", {.item = group.Order(std::to_string(i), "tag", 5'000)}));
+  size_t bytes = 0;
+  group.network.watch = [&bytes](const std::string& from, auto&, const peer::Request& request) {
+    if (from == "a") bytes += request.site_table_call().call().size();
+    return 0s;
+  };
+  group.world.RunFor(1min);
+  group.network.watch = nullptr;
+  for (size_t node = 0; node < 3; ++node) group["b"].node(node).disk().SetLittleSpace(std::nullopt);
+  group.AwaitReplicas();
+  return bytes;
+}
+
+TEST(GlobalTables, BacklogIsNotSentAgainAndAgainToAFullReplica) {
+  EXPECT_LT(BytesSentToAFullReplica(kNoBug), 500'000u);
+  EXPECT_GT(BytesSentToAFullReplica("full-replica-gets-whole-batches"), 5'000'000u);
+}
+
 }  // namespace
 }  // namespace dynamo::sim

@@ -1,4 +1,5 @@
 // Writers that outrun the log or an index are slowed down.
+#include "node/service/shard/shard.h"
 #include "tests/sim/scenarios/tables/logged_cluster.h"
 
 namespace dynamo::sim {
@@ -37,7 +38,9 @@ class BulkLoad {
                                               {"text", table::Text(std::to_string(number) + text)}})};
       const auto written =
           co_await cluster->tables().Write(cluster->orders, std::move(write), cluster->tables().NewDeadline());
-      if (!written || written->outcome != table::Written::Outcome::kDone) ++state->refused;
+      if (written && written->outcome == table::Written::Outcome::kDone) continue;
+      ++state->refused;
+      co_await cluster->node(cluster->at).service().shard(0).context().env.Sleep(200ms);
     }
   }
 
@@ -61,6 +64,28 @@ Duration LagOfTheLogUnderLoad(std::string_view bug) {
 TEST(Followers, TheLogKeepsUpWithWritersThatAreFasterThanItsDestination) {
   EXPECT_LT(LagOfTheLogUnderLoad(kNoBug), 20s);
   EXPECT_GT(LagOfTheLogUnderLoad("followers-slow-no-writer"), 30s);
+}
+
+// The clients can pass the limit of the backlog before the first round, also if each waits for the longest pause.
+bool LogIsWholeAfterABurst(std::string_view bug) {
+  SimClusterConfig config = LoggedCluster::Config(bug, /*members=*/1);
+  config.service.log_round_interval = ServiceConfig().log_round_interval;
+  config.service.log_backlog_bytes = 32u << 20;
+  config.disk.sync_min = config.disk.sync_max = 25ms;
+  LoggedCluster cluster(config, /*n_val=*/1);
+  cluster.StartLog();
+  cluster.backups().SetBytesPerSecond(500'000);
+  {
+    const BulkLoad load(&cluster, /*clients=*/20, /*item_bytes=*/100'000);
+    cluster.RunFor(25s);
+  }
+  cluster.RunFor(40s);
+  return cluster.Log().is_current && cluster.Log().window.size() == 1;
+}
+
+TEST(Followers, ABurstMakesNoHoleAtASlowDestination) {
+  EXPECT_TRUE(LogIsWholeAfterABurst(kNoBug));
+  EXPECT_FALSE(LogIsWholeAfterABurst("backlog-rations-no-writer"));
 }
 
 }  // namespace

@@ -169,6 +169,35 @@ TEST(Recovery, APartitionWithoutAMajorityStopsTheWindowAndLeavesNoHole) {
   EXPECT_TRUE(cluster.Poll([&] { return cluster.Log().error.empty(); }));
 }
 
+TEST(Recovery, TheLogHasAllThatABackupBesideItHas) {
+  SimClusterConfig config = LoggedCluster::Config();
+  config.service.log_round_interval = ServiceConfig().log_round_interval;
+  const auto holds = [](LoggedCluster& cluster) {
+    cluster.StartLog();
+    const table::Item item = cluster.PutIn(1);
+    EXPECT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).error, "");
+    return cluster.ItemsAt(BackupJob::kLatest) == Items{item};
+  };
+  CutsHoldOnlyWithout({"backup-outruns-the-log"}, holds, config);
+}
+
+TEST(Recovery, TablesOfAnOlderBackupDoNotContinueTheLog) {
+  CutsHoldOnlyWithout({"older-backup-continues-the-log"}, [](LoggedCluster& cluster) {
+    cluster.StartLog();
+    EXPECT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).error, "");
+    cluster.PutIn(1);
+    cluster.Logged();
+
+    TestCluster heir(LoggedCluster::Config(cluster.config().planted), /*seed=*/43);
+    heir.RunFor(cluster.now() - heir.now() + 1min);
+    heir.backups().files(kBackups) = cluster.files();
+    EXPECT_EQ(RunJob(heir, 0, JobOf(BackupJob::Kind::kRestore)).error, "");
+    const LogSettings take_over{kBackups, /*days=*/0, /*take_over=*/true};
+    const auto taken = heir.world().Await(heir.node(0).scope(0), heir.node(0).service().recovery(0).SetLog(take_over));
+    return !taken && taken.error().message.contains("was restored from the backup");
+  });
+}
+
 // ---- Holes
 
 TEST(Recovery, ADestinationThatIsDownStopsNoWriteAndDoesNotFillTheDisks) {

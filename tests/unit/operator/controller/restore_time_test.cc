@@ -149,6 +149,16 @@ TEST_F(TimeTest, FirstRestoreTakesOtherTypesFromTheLastBackupBeforeItsTime) {
   EXPECT_EQ(StringAt(Get("restores", "demo-initial"), "status.backup"), "before");
 }
 
+TEST_F(TimeTest, FirstRestoreOfTheLatestTimeTakesABackupThatHasEndedAfterTheLog) {
+  StoreBackup("nightly");
+  clock.Advance(std::chrono::hours(2));
+  StoreLog({{1000, NowMs() - 2000}});
+  StoreBackup("last");
+  AddFirst("latest"), First();
+  ASSERT_THAT(Asked(), ElementsAre("demo-a-0 restore-without-tables"));
+  EXPECT_EQ(begun[0].asks.backup, "last");
+}
+
 TEST_F(TimeTest, FirstRestoreNeedsNoBackupAndTakesNoneThatAppearsLater) {
   StoreLog({{1000, NowMs()}});
   AddFirst("latest"), First();
