@@ -35,13 +35,21 @@ void WriterPace::OnRest(Duration rest, TimePoint now) {
   measured_until_.reset();
 }
 
+bool WriterPace::HoldsWritersBack(TimePoint now) const {
+  return std::ranges::any_of(used_until_, [now](const auto& table) { return table.second > now; });
+}
+
+double WriterPace::BytesPerSecond(Duration silence) const {
+  if (seconds_ == 0) return kBytesPerSecondMin;
+  const double of_follower = bytes_ / (seconds_ + FractionalSeconds(silence).count());
+  return std::max(of_follower / 2 / static_cast<double>(busy_tables_), kBytesPerSecondMin);
+}
+
 Duration WriterPace::PauseFor(uint64_t table, uint64_t bytes, TimePoint now) {
   if (bytes == 0 || !IsBehind(now) || seconds_ == 0) return {};
   TimePoint& used_until = used_until_[table];
   // The log reads a file's worth at once, and is then silent while it stores the file.
-  const double silent_seconds = FractionalSeconds(now - measured_until_.value_or(now)).count();
-  const double share = bytes_ / (seconds_ + silent_seconds) / 2 / static_cast<double>(busy_tables_);
-  const FractionalSeconds takes(static_cast<double>(bytes) / std::max(share, kBytesPerSecondMin));
+  const FractionalSeconds takes(static_cast<double>(bytes) / BytesPerSecond(now - measured_until_.value_or(now)));
   const TimePoint begins = std::max(used_until, now);
   used_until = std::min(begins + std::chrono::duration_cast<Duration>(takes), now + kBurst + kPauseMax);
   return std::max(begins - now - kBurst, Duration(0));
@@ -54,21 +62,30 @@ void Followers::Review(TimePoint now) {
   std::erase_if(rations_, [now](const auto& table) { return table.second < now; });
 }
 
-bool Followers::IsRationed(const FollowedWrite& write) const {
-  return (log_is_far_behind_ && write.in_log > 0) || write.relay_delay > kRelayIsFarBehindAfter;
+std::optional<double> Followers::RationOf(const FollowedWrite& write, TimePoint now) const {
+  if (write.relay_delay > kRelayIsFarBehindAfter) return WriterPace::kBytesPerSecondMin;
+  std::optional<double> least;
+  if (write.in_log > 0 && (log_is_near_limit_ || log_.IsFarBehind(now))) least = log_.BytesPerSecond();
+  for (auto at = replicas_.lower_bound({write.table, 0}); at != replicas_.end() && at->first.first == write.table;
+       ++at) {
+    const double ration = at->second.BytesPerSecond();
+    if (at->second.IsFarBehind(now)) least = std::min(least.value_or(ration), ration);
+  }
+  return least;
 }
 
 bool Followers::Refuses(const FollowedWrite& write, TimePoint now) const {
-  if (!IsRationed(write)) return false;
+  if (!RationOf(write, now)) return false;
   const auto used_until = rations_.find(write.table);
   return used_until != rations_.end() && used_until->second > now + WriterPace::kPauseMax;
 }
 
 Duration Followers::PauseForRation(const FollowedWrite& write, TimePoint now) {
-  if (!IsRationed(write)) return {};
+  const std::optional<double> ration = RationOf(write, now);
+  if (!ration) return {};
   TimePoint& used_until = rations_[write.table];
   const TimePoint begins = std::max(used_until, now);
-  const FractionalSeconds takes(static_cast<double>(write.in_feed) / WriterPace::kBytesPerSecondMin);
+  const FractionalSeconds takes(static_cast<double>(std::max(write.in_feed, write.in_outbox)) / *ration);
   used_until = begins + std::chrono::duration_cast<Duration>(takes);
   return std::max(begins - now - WriterPace::kBurst, Duration(0));
 }

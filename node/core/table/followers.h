@@ -31,14 +31,21 @@ class WriterPace {
   void OnProgress(uint64_t bytes) { unmeasured_bytes_ += bytes; }
   // A follower that works in rounds rests, and its pace holds until the next round.
   void OnRest(Duration rest, TimePoint now);
+  // After OnBehind, if the follower is so late that its writers get rations.
+  void OnFarBehind(TimePoint until) { far_behind_until_ = until; }
   void OnCaughtUp() { *this = {}; }
 
   bool IsBehind(TimePoint now) const { return now < behind_until_; }
+  bool IsFarBehind(TimePoint now) const { return now < far_behind_until_; }
+  // A table uses up its share.
+  bool HoldsWritersBack(TimePoint now) const;
+  // What each busy table may write, if the follower has been silent for so long since its last progress.
+  double BytesPerSecond(Duration silence = {}) const;
   // Counts a write of the table, and returns how long its answer waits.
   Duration PauseFor(uint64_t table, uint64_t bytes, TimePoint now);
 
  private:
-  TimePoint behind_until_ = TimePoint::min();
+  TimePoint behind_until_ = TimePoint::min(), far_behind_until_ = TimePoint::min();
   std::optional<TimePoint> measured_until_;
   uint64_t unmeasured_bytes_ = 0;
   double bytes_ = 0, seconds_ = 0;  // The follower's recent progress.
@@ -55,8 +62,8 @@ struct FollowedWrite {
   Duration relay_delay{0};  // Of the partition; zero unless the write has changes for the relay.
 };
 
-// Those of one shard. While a follower is far behind, each table that feeds it has a ration of
-// WriterPace::kBytesPerSecondMin. Unlike a pace, that needs no measurement, and holds for any number of clients.
+// Those of one shard. While a follower is far behind, each table that feeds it has a ration. Unlike a pace, a ration
+// applies without a measurement, and holds for any number of clients.
 class Followers {
  public:
   static constexpr Duration kRelayIsFarBehindAfter = std::chrono::seconds(5);
@@ -65,13 +72,12 @@ class Followers {
   WriterPace& Log() { return log_; }
   WriterPace& Replica(uint64_t table, uint64_t receiver) { return replicas_[{table, receiver}]; }
 
-  // Its backlog is near the limit.
-  void SetLogIsFarBehind(bool is_far_behind) { log_is_far_behind_ = is_far_behind; }
+  void SetLogIsNearItsLimit(bool is_near) { log_is_near_limit_ = is_near; }
 
   // Drops the followers that are not behind. Call it once a second.
   void Review(TimePoint now);
   bool MayBeBehind(TimePoint now) const {
-    return !relays_.empty() || !replicas_.empty() || log_.IsBehind(now) || log_is_far_behind_;
+    return !relays_.empty() || !replicas_.empty() || log_.IsBehind(now) || log_.IsFarBehind(now) || log_is_near_limit_;
   }
   // The table is further ahead of its ration than a pause makes up for.
   bool Refuses(const FollowedWrite& write, TimePoint now) const;
@@ -83,12 +89,13 @@ class Followers {
   void OnReplicaProgress(uint64_t table, uint64_t receiver, uint64_t bytes);
 
  private:
-  bool IsRationed(const FollowedWrite& write) const;
+  // In bytes a second. nullopt: no follower of the write is far behind.
+  std::optional<double> RationOf(const FollowedWrite& write, TimePoint now) const;
   Duration PauseForRation(const FollowedWrite& write, TimePoint now);
 
   // For each table: until when its writes so far have used its ration.
   std::map<uint64_t, TimePoint> rations_;
-  bool log_is_far_behind_ = false;
+  bool log_is_near_limit_ = false;
   std::map<uint32_t, WriterPace> relays_;
   WriterPace log_;
   std::map<std::pair<uint64_t, uint64_t>, WriterPace> replicas_;

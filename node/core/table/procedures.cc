@@ -170,9 +170,10 @@ class ProcedureRun {
     if (!planned || !planned->change || surroundings_->followers == nullptr) return planned;
     const FollowedWrite followed = Followed(*planned->change);
     if (surroundings_->followers->Refuses(followed, surroundings_->steady_now)) {
-      return Fail({Errc::kOverloaded,
-                   "overload: the table is written faster than its indexes, its stream or the log can follow",
-                   Effect::kNone});
+      return Fail(
+          {Errc::kOverloaded,
+           "overload: the table is written faster than its indexes, its stream, its replicas or the log can follow",
+           Effect::kNone});
     }
     const Duration pause = surroundings_->followers->PauseFor(followed, surroundings_->steady_now);
     if (pause > Duration(0)) planned->written.pause_us = pause.count();

@@ -159,7 +159,7 @@ Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request
       if (!added) copied.set_error(fmt::format("partition {}: {}", piece->copied().partition(), added.error().message));
       if (added && !piece->is_done()) waiting.push_back(piece);
     }
-    calls_->OnLogProgress(bytes, PartitionsOf(waiting));
+    calls_->OnLogProgress(bytes, PartitionsOf(waiting), shard.Now() - began);
     if (shard.Now() >= until) waiting.clear();
     if (!writer.is_full() && !waiting.empty()) continue;
     if (Status put = co_await writer.EndFile(&copied); !put) co_return Fail(std::move(put.error()));

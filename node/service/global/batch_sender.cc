@@ -161,10 +161,12 @@ Async<Result<BatchSender::Listed>> BatchSender::ListOutbox(TablePtr table, ReadB
 }
 
 void BatchSender::ReportPace(const Sent& sent) const {
-  constexpr Duration kBehindAfter = std::chrono::seconds(2);
+  constexpr Duration kBehindAfter = std::chrono::seconds(2), kFarBehindAfter = std::chrono::seconds(8);
   Followers& followers = context_->calls->followers();
   if (sent.listed.age < kBehindAfter) return followers.OnReplicaProgress(sent.table, receiver_, sent.listed.bytes);
-  followers.Replica(sent.table, receiver_).OnBehind(sent.listed.bytes, shard_->Now());
+  WriterPace& pace = followers.Replica(sent.table, receiver_);
+  pace.OnBehind(sent.listed.bytes, shard_->Now());
+  if (sent.listed.age > kFarBehindAfter) pace.OnFarBehind(shard_->Now() + WriterPace::kSilenceMax);
 }
 
 Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {

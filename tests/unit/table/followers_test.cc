@@ -89,7 +89,7 @@ TEST(Followers, RationsRefuseOnlyTheTableThatPausesCannotHoldBack) {
   const FollowedWrite busy{.table = kBusy, .in_feed = kMegabyte, .in_log = kMegabyte};
   const FollowedWrite quiet{.table = kQuiet, .in_feed = 100, .in_log = 100};
   Followers followers;
-  followers.SetLogIsFarBehind(true);
+  followers.SetLogIsNearItsLimit(true);
   EXPECT_FALSE(followers.Refuses(busy, now));
   EXPECT_EQ(followers.PauseFor(busy, now), 0s);
   EXPECT_TRUE(followers.Refuses(busy, now));
@@ -97,9 +97,26 @@ TEST(Followers, RationsRefuseOnlyTheTableThatPausesCannotHoldBack) {
   EXPECT_EQ(followers.PauseFor(quiet, now), 0s);
   EXPECT_FALSE(followers.Refuses(busy, now + 7s));
   EXPECT_GT(followers.PauseFor(busy, now + 7s), 0s);
-  followers.SetLogIsFarBehind(false);
+  followers.SetLogIsNearItsLimit(false);
   EXPECT_FALSE(followers.Refuses(busy, now + 7s));
   EXPECT_TRUE(followers.Refuses({.table = kBusy, .in_feed = 100, .relay_delay = 6s}, now + 7s));
+}
+
+TEST(Followers, RationOfAReplicaThatIsFarBehindIsHalfOfItsPace) {
+  const TimePoint now = TimePoint() + 1h;
+  const FollowedWrite write{.table = kBusy, .in_outbox = kMegabyte};
+  const auto taken_at_once = [&](TimePoint far_behind_until) {
+    Followers followers;
+    WriterPace& replica = followers.Replica(kBusy, 7);
+    replica.OnBehind(0, now - 1s);
+    replica.OnBehind(10 * kMegabyte, now);
+    replica.OnFarBehind(far_behind_until);
+    int taken = 0;
+    for (; taken < 100 && !followers.Refuses(write, now); ++taken) followers.PauseFor(write, now);
+    return taken;
+  };
+  EXPECT_EQ(taken_at_once(now), 100);
+  EXPECT_EQ(taken_at_once(now + 1s), 11);
 }
 
 }  // namespace

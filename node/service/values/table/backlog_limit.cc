@@ -53,7 +53,7 @@ void BacklogLimit::Review() {
   bytes_.Add(on_disk - std::exchange(counted_, on_disk));
   if (on_disk > 0) limit_.Set(LimitOfNode());
   reviewed_at_ = shard_->Now();
-  followers_->SetLogIsFarBehind(NeedsRationing());
+  followers_->SetLogIsNearItsLimit(NeedsRationing());
 }
 
 bool BacklogLimit::NeedsRationing() const {

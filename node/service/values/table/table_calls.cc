@@ -23,23 +23,28 @@ Async<consistent::Reply> TableCalls::Run(consistent::Call call) {
                                                   std::move(work));
 }
 
-void TableCalls::OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished) {
+void TableCalls::OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished, Duration copying_for) {
+  // A slow destination takes seconds for each file.
+  static constexpr Duration kFarBehindAfter = std::chrono::seconds(5), kFarBehindFor = std::chrono::seconds(20);
+  const bool is_far_behind = copying_for > kFarBehindAfter;
   std::set<ShardIndex> behind;
   for (const PartitionId partition : unfinished) behind.insert(shard_->ShardOf(partition));
   for (const ShardIndex index : behind) {
-    shard_->env.link->Post(index, [there = of_shard_(index), share = bytes / behind.size()] {
-      there->followers_.Log().OnBehind(share, there->shard_->Now());
+    shard_->env.link->Post(index, [there = of_shard_(index), share = bytes / behind.size(), is_far_behind] {
+      WriterPace& pace = there->followers_.Log();
+      pace.OnBehind(share, there->shard_->Now());
+      if (is_far_behind) pace.OnFarBehind(there->shard_->Now() + kFarBehindFor);
     });
   }
 }
 
-// After a long round, unchecked writers would make the next one longer still.
+// After a long round, or one that only the pace has kept short, unchecked writers would make the next one longer still.
 void TableCalls::OnLogCopied(Duration took) {
   constexpr Duration kLongRound = std::chrono::seconds(3);
   for (ShardIndex index = 0; index < shard_->env.link->count(); ++index) {
     shard_->env.link->Post(index, [there = of_shard_(index), is_long = took > kLongRound] {
       WriterPace& pace = there->followers_.Log();
-      if (!is_long) return pace.OnCaughtUp();
+      if (!is_long && !pace.HoldsWritersBack(there->shard_->Now())) return pace.OnCaughtUp();
       pace.OnRest(there->shard_->config->log_round_interval, there->shard_->Now());
     });
   }

@@ -71,7 +71,7 @@ class TableCalls {
 
   Followers& followers() { return followers_; }
   // The log has passed these bytes. Tells the shards of the partitions that it has yet to finish.
-  void OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished);
+  void OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished, Duration copying_for);
   // Tells all shards that this node has copied its part of a round.
   void OnLogCopied(Duration took);
   // Waits before the answer to a write, but not until the deadline (rule F8).
