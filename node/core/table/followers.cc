@@ -63,9 +63,11 @@ void Followers::Review(TimePoint now) {
 }
 
 std::optional<double> Followers::RationOf(const FollowedWrite& write, TimePoint now) const {
-  if (write.relay_delay > kRelayIsFarBehindAfter) return WriterPace::kBytesPerSecondMin;
+  const bool is_logged = write.in_log > 0;
+  if (write.relay_delay > kRelayIsFarBehindAfter || (is_logged && log_is_near_limit_))
+    return WriterPace::kBytesPerSecondMin;
   std::optional<double> least;
-  if (write.in_log > 0 && (log_is_near_limit_ || log_.IsFarBehind(now))) least = log_.BytesPerSecond();
+  if (is_logged && log_.IsFarBehind(now)) least = log_.BytesPerSecond();
   for (auto at = replicas_.lower_bound({write.table, 0}); at != replicas_.end() && at->first.first == write.table;
        ++at) {
     const double ration = at->second.BytesPerSecond();

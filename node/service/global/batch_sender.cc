@@ -153,7 +153,7 @@ Async<Result<BatchSender::Listed>> BatchSender::ListOutbox(TablePtr table, ReadB
     if (record.key != layout.OutboxEntry(outbox_->self, outbox_->partition, position).key) break;
     if (listed.bytes > 0 && listed.bytes + more > kOutboxBatchBytes) break;
     listed.bytes += more;
-    listed.age = Duration(now - std::min(now, record.written_us));
+    listed.written_at = shard_->Now() - Duration(now - std::min(now, record.written_us));
     keys->push_back({layout.Bucket(table->schema(), nullptr), std::move(entry->key)});
     read->ends.push_back(position);
   }
@@ -161,12 +161,13 @@ Async<Result<BatchSender::Listed>> BatchSender::ListOutbox(TablePtr table, ReadB
 }
 
 void BatchSender::ReportPace(const Sent& sent) const {
-  constexpr Duration kBehindAfter = std::chrono::seconds(2), kFarBehindAfter = std::chrono::seconds(8);
+  constexpr Duration kBehindAfter = std::chrono::seconds(2), kFarBehindAfter = std::chrono::seconds(5);
   Followers& followers = context_->calls->followers();
-  if (sent.listed.age < kBehindAfter) return followers.OnReplicaProgress(sent.table, receiver_, sent.listed.bytes);
+  const Duration age = shard_->Now() - sent.listed.written_at.value_or(shard_->Now());
+  if (age < kBehindAfter) return followers.OnReplicaProgress(sent.table, receiver_, sent.listed.bytes);
   WriterPace& pace = followers.Replica(sent.table, receiver_);
   pace.OnBehind(sent.listed.bytes, shard_->Now());
-  if (sent.listed.age > kFarBehindAfter) pace.OnFarBehind(shard_->Now() + WriterPace::kSilenceMax);
+  if (age > kFarBehindAfter) pace.OnFarBehind(shard_->Now() + WriterPace::kSilenceMax);
 }
 
 Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {

@@ -54,12 +54,12 @@ class BatchSender {
     TimePoint time;
     uint64_t last_own = 0;
   };
-  // What is known of a batch while it travels.
   // The entries of the outbox that a batch has.
   struct Listed {
-    size_t bytes = 0;  // Of their keys and items.
-    Duration age{0};   // Of the last one.
+    size_t bytes = 0;                     // Of their keys and items.
+    std::optional<TimePoint> written_at;  // The last one.
   };
+  // What is known of a batch while it travels.
   struct Sent {
     uint64_t number = 0;
     Mark mark;

@@ -28,7 +28,7 @@ std::string ReplicasText(const Definition& definition) {
 // The receiver's own kConflict would make this site's callers repeat their requests.
 Errc CodeOfOtherSite(uint32_t number) {
   using enum Errc;
-  for (const Errc code : {kInvalidArgument, kAlreadyExists, kTooLarge, kOverloaded, kTimeout}) {
+  for (const Errc code : {kInvalidArgument, kAlreadyExists, kTooLarge, kOverloaded, kReadOnly, kTimeout}) {
     if (number == static_cast<uint32_t>(code)) return code;
   }
   return kUnavailable;

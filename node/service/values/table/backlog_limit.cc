@@ -53,14 +53,17 @@ void BacklogLimit::Review() {
   bytes_.Add(on_disk - std::exchange(counted_, on_disk));
   if (on_disk > 0) limit_.Set(LimitOfNode());
   reviewed_at_ = shard_->Now();
-  followers_->SetLogIsNearItsLimit(NeedsRationing());
+  RationWriters();
 }
 
-bool BacklogLimit::NeedsRationing() const {
+void BacklogLimit::RationWriters() {
   // A reader of a slow destination advances after each round, which copies for 20 s and then stores its last file.
   constexpr Duration kStandsStillAfter = std::chrono::minutes(1);
-  const int64_t limit = limit_.value();
-  return limit > 0 && bytes_.value() > limit / 2 && shard_->Now() < advanced_at_ + kStandsStillAfter;
+  const TimePoint now = shard_->Now();
+  const int64_t bytes = bytes_.value(), limit = limit_.value();
+  const bool may_catch_up = limit > 0 && now < advanced_at_ + kStandsStillAfter;
+  if (may_catch_up && bytes > limit / 2) followers_->Log().OnFarBehind(now + WriterPace::kSilenceMax);
+  followers_->SetLogIsNearItsLimit(may_catch_up && bytes > limit / 3 * 2);
 }
 
 int64_t BacklogLimit::LimitOfNode() const {

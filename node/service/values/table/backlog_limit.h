@@ -29,7 +29,7 @@ class BacklogLimit {
 
  private:
   int64_t LimitOfNode() const;
-  bool NeedsRationing() const;
+  void RationWriters();
 
   LocalShard* shard_;
   const consistent::Groups* groups_;

@@ -241,7 +241,9 @@ TEST(Restore, DeletedTypeReturnsWithItsProperties) {
   Must(cluster.Change(0, DeleteBucketType{"carts"}));
   cluster.RunFor(std::chrono::seconds(10));
 
-  EXPECT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kRestore)).error, "");
+  BackupJob restore = JobOf(BackupJob::Kind::kRestore);
+  restore.type = "carts";
+  EXPECT_EQ(RunJob(cluster, 0, restore).error, "");
   EXPECT_EQ(Must(cluster.Await(requests.GetProperties("carts", "b"))).w, QuorumValue::One());
 }
 

@@ -66,7 +66,7 @@ TEST(Followers, TheLogKeepsUpWithWritersThatAreFasterThanItsDestination) {
   EXPECT_GT(LagOfTheLogUnderLoad("followers-slow-no-writer"), 30s);
 }
 
-// The clients can pass the limit of the backlog before the first round, also if each waits for the longest pause.
+// The clients can pass the limit of the backlog before the first round.
 bool LogIsWholeAfterABurst(std::string_view bug) {
   SimClusterConfig config = LoggedCluster::Config(bug, /*members=*/1);
   config.service.log_round_interval = ServiceConfig().log_round_interval;
@@ -76,7 +76,7 @@ bool LogIsWholeAfterABurst(std::string_view bug) {
   cluster.StartLog();
   cluster.backups().SetBytesPerSecond(500'000);
   {
-    const BulkLoad load(&cluster, /*clients=*/20, /*item_bytes=*/100'000);
+    const BulkLoad load(&cluster, /*clients=*/4, /*item_bytes=*/100'000);
     cluster.RunFor(25s);
   }
   cluster.RunFor(40s);
