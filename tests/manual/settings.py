@@ -26,8 +26,8 @@ SETTING = re.compile(r"^  --(?P<name>\S+) [^\s=]+(?:=(?P<default>\S+))?(?:\s+(?P
 # What a node takes for a value of the kind, or a bit more. Kubernetes replaces $(NAME). The operator reads sizes and durations.
 PATTERNS = {"NUMBER": "^[0-9]|[$][(]", "LEVEL": "^(?i:debug|info|warn|warning|error)$|[$][(]",
             "MODE": "^(?i:off|no|false|optional|required)$|[$][(]", "true|false": "^(?i:true|false)$|[$][(]"}
-PATTERNS_OF_SETTINGS = {"backup-s3-endpoint": "://|[$][(]", "backup-s3-encryption": "^(AES256$|aws:kms$|arn:)|[$][(]",
-                        "dynamodb-allowed-origins": "://|[*]|[$][(]"}
+PATTERNS_OF_SETTINGS = {"backup-s3-endpoint": "^$|^(?i:https?)://|[$][(]", "backup-s3-encryption": "^($|AES256$|aws:kms$|arn:)|[$][(]",
+                        "dynamodb-allowed-origins": "^$|^[*]$|://|[$][(]"}
 SCALARS = ("NUMBER", "BYTES", "MS", "LEVEL", "TEXT")
 
 

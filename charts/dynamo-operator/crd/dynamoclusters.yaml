@@ -399,10 +399,10 @@ spec:
                     site-member-wait-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     site-compare-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-credentials-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    backup-s3-endpoint: {x-kubernetes-int-or-string: true, pattern: "://|[$][(]", description: See docs/reference/settings.md.}
+                    backup-s3-endpoint: {x-kubernetes-int-or-string: true, pattern: "^$|^(?i:https?)://|[$][(]", description: See docs/reference/settings.md.}
                     backup-s3-region: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-s3-ca-file: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    backup-s3-encryption: {x-kubernetes-int-or-string: true, pattern: "^(AES256$|aws:kms$|arn:)|[$][(]", description: See docs/reference/settings.md.}
+                    backup-s3-encryption: {x-kubernetes-int-or-string: true, pattern: "^($|AES256$|aws:kms$|arn:)|[$][(]", description: See docs/reference/settings.md.}
                     backup-log-backlog-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     tls-client: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:off|no|false|optional|required)$|[$][(]", description: See docs/reference/settings.md.}
@@ -414,7 +414,7 @@ spec:
                     auth-allow-plaintext: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     secure-referer-check: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     allowed-hosts: {x-kubernetes-preserve-unknown-fields: true, description: See docs/reference/settings.md.}
-                    dynamodb-allowed-origins: {x-kubernetes-preserve-unknown-fields: true, pattern: "://|[*]|[$][(]", description: See docs/reference/settings.md.}
+                    dynamodb-allowed-origins: {x-kubernetes-preserve-unknown-fields: true, pattern: "^$|^[*]$|://|[$][(]", description: See docs/reference/settings.md.}
                     volumes-encrypted: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     tls-reload-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     # End of the settings.

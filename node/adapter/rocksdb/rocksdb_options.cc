@@ -184,6 +184,8 @@ rocksdb::DBOptions DatabaseOptions(const StoreMemory& memory, int cores, rocksdb
   // Flushes all families together. Otherwise a rarely written family would keep logs alive whose objects are
   // already in tables, and damage to such a log would keep the store from opening.
   options.atomic_flush = true;
+  // The log would take a third of the disk's reserve at once, and a compaction more than its step may.
+  options.allow_fallocate = false;
   options.paranoid_checks = true;
   options.allow_mmap_reads = false;
   options.allow_mmap_writes = false;

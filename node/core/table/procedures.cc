@@ -166,10 +166,12 @@ class ProcedureRun {
 
   // `key`: the item's place in the call.
   Result<PlannedWrite> Plan(WriteItem write, size_t key) {
+    // A transaction would use up the ration with its first writes, and then be refused at each attempt.
+    const bool may_be_refused = key == 1 && !write.part_of;
     Result<PlannedWrite> planned = PlanChange(std::move(write), key);
     if (!planned || !planned->change || surroundings_->followers == nullptr) return planned;
     const FollowedWrite followed = Followed(*planned->change);
-    if (surroundings_->followers->Refuses(followed, surroundings_->steady_now)) {
+    if (may_be_refused && surroundings_->followers->Refuses(followed, surroundings_->steady_now)) {
       return Fail(
           {Errc::kOverloaded,
            "overload: the table is written faster than its indexes, its stream, its replicas or the log can follow",

@@ -75,8 +75,12 @@ Async<Result<std::vector<table::Definition>>> ReadDefinitions(LocalShard* shard,
   co_return definitions;
 }
 
-// `source`: the id of a backup, or a cut of the log.
-uint64_t HashOfSource(const auto& source, uint64_t table_id) { return HashOf(table::Encode(source, table_id)).low; }
+// In Definition::restored_from, these bits are zero if the source is a backup, and not the log.
+constexpr uint64_t kBitsOfLog = 0xffff;
+
+uint64_t HashOfBackup(const std::string& backup, uint64_t table_id) {
+  return HashOf(table::Encode(backup, table_id)).low & ~kBitsOfLog;
+}
 
 table::Definition ForRestore(table::Definition definition, const BackupJob& job, table::Stamp cut, uint64_t run) {
   if (!job.as.empty() && job.as != definition.name) {
@@ -85,7 +89,7 @@ table::Definition ForRestore(table::Definition definition, const BackupJob& job,
   }
   definition.restored_by = run;
   const uint64_t id = definition.schema.id;
-  definition.restored_from = job.reads_log() ? HashOfSource(cut, id) : HashOfSource(job.backup, id);
+  definition.restored_from = job.reads_log() ? HashOf(table::Encode(cut, id)).low | 1 : HashOfBackup(job.backup, id);
   return AsEmptyTable(std::move(definition));
 }
 
@@ -108,7 +112,7 @@ bool IsWhole(const peer::BackupManifest& manifest, const table::Definition& tabl
 bool AcceptsGaps(const BackupJob& job) { return !job.as.empty() && job.replace; }
 
 bool GoesOnWith(const table::Definition& there, const table::Definition& wanted) {
-  return there.restored_from == wanted.restored_from &&
+  return (there.restored_from | kBitsOfLog) == (wanted.restored_from | kBitsOfLog) &&
          (there.restored_by == wanted.restored_by || there.state == table::State::kCreating);
 }
 
@@ -211,7 +215,11 @@ table::Definition AsEmptyTable(table::Definition definition) {
 }
 
 bool IsRestoredFrom(const table::Definition& restored, const std::string& backup, uint64_t table_id) {
-  return restored.restored_from == HashOfSource(backup, table_id);
+  return restored.restored_from == HashOfBackup(backup, table_id);
+}
+
+bool IsRestoredFromABackup(const table::Definition& table) {
+  return table.restored_from != 0 && (table.restored_from & kBitsOfLog) == 0;
 }
 
 Async<Result<std::vector<table::Definition>>> ReadWholeTables(LocalShard* shard, const peer::BackupManifest* manifest,

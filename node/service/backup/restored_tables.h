@@ -17,6 +17,7 @@ table::Definition AsEmptyTable(table::Definition definition);
 
 // Whether `restored` was made from the table with this id in that backup.
 bool IsRestoredFrom(const table::Definition& restored, const std::string& backup, uint64_t table_id);
+bool IsRestoredFromABackup(const table::Definition& table);
 
 // The tables that a restore of all of the manifest creates. `url`: as FolderUrlOf. Both pointers outlive the call.
 Async<Result<std::vector<table::Definition>>> ReadWholeTables(LocalShard* shard, const peer::BackupManifest* manifest,

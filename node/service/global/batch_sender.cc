@@ -217,7 +217,7 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   if (has_page) unpaid_walk_bytes_ += batch.page ? batch.page->bytes : reply->size();
   const bool has_backlog = read.ends.size() == keys_max_ || 2 * listed->bytes > kOutboxBatchBytes;
   batch.opens_term = opens_term_;
-  holds_ = has_page || has_failed_ || !known_;
+  holds_ = has_page || has_failed_ || !known_ || keys_max_ == 1;
   known_ = batch.mark;
   probe_at_ = shard_->Now() + kProbeEvery;
   ++in_flight_;

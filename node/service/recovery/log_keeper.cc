@@ -1,5 +1,6 @@
 #include "node/service/recovery/log_keeper.h"
 
+#include "node/service/values/table/backlog_limit.h"
 #include "node/service/values/table/tables.h"
 
 namespace dynamo {
@@ -60,7 +61,11 @@ void LogKeeper::OnRecord(const table::Record& record) {
   bases_.OnState();
   restores_.Wake();
   if (!std::exchange(measures_, true))
-    Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Measure(); });
+    Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] {
+      Measure();
+      // After a failure, the rounds keep their pauses.
+      if (record_->last_seen().round_error().empty() && table::BacklogNeedsRound(*shard_)) rounds_.Hurry();
+    });
 }
 
 Async<Result<Duration>> LogKeeper::Remember() {

@@ -52,16 +52,16 @@ bool Continues(const table::Definition& own, const table::Definition& logged) {
   return is_restored || is_seeded || is_original;
 }
 
-Error RestoredFromOlderBackup(const std::string& table, const std::string& backup) {
+Error RestoredFromOlderBackup(const std::string& table) {
   return {Errc::kConflict,
-          fmt::format("the table {} was restored from the backup {}, and the log goes further. Delete the table and "
+          fmt::format("the table {} was restored from a backup, and the log may go further. Delete the table and "
                       "restore it from the log before you take the log over; or use another folder",
-                      table, backup)};
+                      table)};
 }
 
-// The ids of the backups in the folder whose tables are from before the end of its log.
-Async<Result<std::vector<std::string>>> BackupsBeforeEndOfLog(const ShardContext* shard, std::string url,
-                                                              BackupStoragePtr log) {
+// The ids of the backups in the folder whose tables are from the end of its log, or later.
+Async<Result<std::vector<std::string>>> BackupsAfterEndOfLog(const ShardContext* shard, std::string url,
+                                                             BackupStoragePtr log) {
   const Result<peer::LogState> state = co_await ReadLastState(std::move(log));
   if (!state) co_return Fail(state.error());
   const Result<BackupStoragePtr> folder = shard->env.backups->Open(url);
@@ -71,7 +71,7 @@ Async<Result<std::vector<std::string>>> BackupsBeforeEndOfLog(const ShardContext
   const LogWindow window = IntervalsOf(*state);
   std::vector<std::string> ids;
   for (const auto& [id, manifest] : *backups) {
-    if (manifest && !window.empty() && manifest->cut_us < window.back().latest_us) ids.push_back(id);
+    if (manifest && (window.empty() || manifest->cut_us >= window.back().latest_us)) ids.push_back(id);
   }
   co_return ids;
 }
@@ -116,17 +116,18 @@ Async<Result<std::vector<table::Definition>>> Recovery::LastTablesOf(std::string
 Async<Status> Recovery::CheckHasTablesOf(std::string url, BackupStoragePtr storage) {
   const auto logged = co_await LastTablesOf(url, storage);
   if (!logged) co_return Fail(logged.error());
-  const auto older_backups = co_await BackupsBeforeEndOfLog(shard_, std::move(url), std::move(storage));
-  if (!older_backups) co_return Fail(older_backups.error());
+  const auto later_backups = co_await BackupsAfterEndOfLog(shard_, std::move(url), std::move(storage));
+  if (!later_backups) co_return Fail(later_backups.error());
   std::vector<std::string> lacking;
   for (const table::Definition& table : *logged) {
     const Result<table::TablePtr> own = co_await tables_->Load(table.name, tables_->NewDeadline());
     if (!own && own.error().code != Errc::kNotFound) co_return Fail(own.error());
     if (!own || !Continues((*own)->definition, table)) lacking.push_back(table.name);
-    for (const std::string& backup : *older_backups) {
-      if (own && IsRestoredFrom((*own)->definition, backup, table.schema.id))
-        co_return Fail(RestoredFromOlderBackup(table.name, backup));
-    }
+    if (!own || !IsRestoredFromABackup((*own)->definition)) continue;
+    const auto is_source = [&](const std::string& id) {
+      return IsRestoredFrom((*own)->definition, id, table.schema.id);
+    };
+    if (std::ranges::none_of(*later_backups, is_source)) co_return Fail(RestoredFromOlderBackup(table.name));
   }
   if (lacking.empty()) co_return Status{};
   co_return Fail(NotRestored(lacking));

@@ -16,16 +16,26 @@ Bytes CursorOfSlowestReader(const Fence& fence) {
   return lowest.value_or(Bytes());
 }
 
+Gauge& BytesGauge(const LocalShard& shard) {
+  return shard.env.metrics->gauge("dynamo_table_log_backlog_bytes",
+                                  "Estimated disk space of the changes that wait for the log or a backup.");
+}
+
+Gauge& LimitGauge(const LocalShard& shard) {
+  return shard.env.metrics->gauge("dynamo_table_log_backlog_limit_bytes",
+                                  "Backlog above which the log gets a hole; 0 until a change has waited.");
+}
+
 }  // namespace
 
+bool BacklogNeedsRound(const LocalShard& shard) {
+  constexpr int64_t kLargeBytes = 32 << 20;
+  const int64_t limit = LimitGauge(shard).value();
+  return limit > 0 && BytesGauge(shard).value() > std::min(kLargeBytes, limit / 8);
+}
+
 BacklogLimit::BacklogLimit(LocalShard* shard, const consistent::Groups* groups, Followers* followers)
-    : shard_(shard),
-      groups_(groups),
-      followers_(followers),
-      bytes_(shard->env.metrics->gauge("dynamo_table_log_backlog_bytes",
-                                       "Estimated disk space of the changes that wait for the log or a backup.")),
-      limit_(shard->env.metrics->gauge("dynamo_table_log_backlog_limit_bytes",
-                                       "Backlog above which the log gets a hole; 0 until a change has waited.")) {}
+    : shard_(shard), groups_(groups), followers_(followers), bytes_(BytesGauge(*shard)), limit_(LimitGauge(*shard)) {}
 
 void BacklogLimit::OnFence(PartitionId partition, const Fence& fence) {
   if (!fence.Logs()) {
@@ -33,7 +43,7 @@ void BacklogLimit::OnFence(PartitionId partition, const Fence& fence) {
     return;
   }
   Fence& known = readers_[partition];
-  if (CursorOfSlowestReader(known) != CursorOfSlowestReader(fence)) advanced_at_ = shard_->Now();
+  if (known.Logs() && CursorOfSlowestReader(known) != CursorOfSlowestReader(fence)) advanced_at_ = shard_->Now();
   known.cursors = fence.cursors;
 }
 
@@ -57,11 +67,11 @@ void BacklogLimit::Review() {
 }
 
 void BacklogLimit::RationWriters() {
-  // A reader of a slow destination advances after each round, which copies for 20 s and then stores its last file.
-  constexpr Duration kStandsStillAfter = std::chrono::minutes(1);
+  // Two rounds. During a longer round, the copier rations the writers as long as it makes progress.
+  constexpr Duration kStandsStillAfter = std::chrono::seconds(20);
   const TimePoint now = shard_->Now();
   const int64_t bytes = bytes_.value(), limit = limit_.value();
-  const bool may_catch_up = limit > 0 && now < advanced_at_ + kStandsStillAfter;
+  const bool may_catch_up = limit > 0 && advanced_at_ && now < *advanced_at_ + kStandsStillAfter;
   if (may_catch_up && bytes > limit / 2) followers_->Log().OnFarBehind(now + WriterPace::kSilenceMax);
   followers_->SetLogIsNearItsLimit(may_catch_up && bytes > limit / 3 * 2);
 }

@@ -13,6 +13,9 @@
 
 namespace dynamo::table {
 
+// The node's backlog is so large that the log must not wait for its next round.
+bool BacklogNeedsRound(const LocalShard& shard);
+
 // One for each shard.
 class BacklogLimit {
  public:
@@ -38,7 +41,7 @@ class BacklogLimit {
   std::map<PartitionId, Fence> readers_;  // Only the cursors, of the partitions that keep each change.
   int64_t counted_ = 0;                   // This shard's part of the gauge.
   TimePoint reviewed_at_{};
-  TimePoint advanced_at_{};  // The slowest reader of any partition.
+  std::optional<TimePoint> advanced_at_;  // The slowest reader of any partition.
 };
 
 }  // namespace dynamo::table

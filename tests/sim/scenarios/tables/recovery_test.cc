@@ -194,7 +194,7 @@ TEST(Recovery, TablesOfAnOlderBackupDoNotContinueTheLog) {
     EXPECT_EQ(RunJob(heir, 0, JobOf(BackupJob::Kind::kRestore)).error, "");
     const LogSettings take_over{kBackups, /*days=*/0, /*take_over=*/true};
     const auto taken = heir.world().Await(heir.node(0).scope(0), heir.node(0).service().recovery(0).SetLog(take_over));
-    return !taken && taken.error().message.contains("was restored from the backup");
+    return !taken && taken.error().message.contains("was restored from a backup");
   });
 }
 

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <rocksdb/convenience.h>
+#include <sys/stat.h>
 
 #include <chrono>
 #include <filesystem>
@@ -259,6 +260,13 @@ TEST_F(RocksdbFault, ReservesSpaceForFlushes) {
   disk_->free_bytes = 2 * least;
   Await([&] { return Put("k", "v").has_value(); });
   EXPECT_EQ(fixture_.stopped(), "");
+}
+
+TEST_F(RocksdbFault, LogTakesNoSpaceAheadOfItsWrites) {
+  ASSERT_TRUE(shard().Run(shard().storage().Sync(Put("k", "v").value())));
+  struct stat log = {};
+  ASSERT_EQ(::stat(FilesIn(fixture_.directory().path(), ".log").at(0).c_str(), &log), 0);
+  EXPECT_LE(log.st_blocks * S_BLKSIZE, log.st_size + log.st_blksize);
 }
 
 TEST_F(RocksdbFault, NoticesAFullDiskWithoutAWrite) {
