@@ -41,15 +41,18 @@ void ApplySettings(const LogSettings& settings, WallMicros now, peer::LogState* 
   state->set_days(settings.days);
 }
 
+// The cluster takes its log back from a copy.
+bool IsOriginalOf(const table::Definition& own, const table::Definition& logged) {
+  return logged.restored_from != 0 && own.created_us < logged.created_us;
+}
+
 // Whether `own` has the history of `logged`, which has the same name in the log of another cluster. A table that an
 // application has created anew does not. Which time of the log was restored is the administrator's choice.
 bool Continues(const table::Definition& own, const table::Definition& logged) {
   if (own.state != table::State::kActive) return false;
   const bool is_restored = own.restored_from != 0;
   const bool is_seeded = own.replication && logged.replication;
-  // The cluster takes its log back from a copy.
-  const bool is_original = logged.restored_from != 0 && own.created_us < logged.created_us;
-  return is_restored || is_seeded || is_original;
+  return is_restored || is_seeded || IsOriginalOf(own, logged);
 }
 
 Error RestoredFromOlderBackup(const std::string& table) {
@@ -123,7 +126,7 @@ Async<Status> Recovery::CheckHasTablesOf(std::string url, BackupStoragePtr stora
     const Result<table::TablePtr> own = co_await tables_->Load(table.name, tables_->NewDeadline());
     if (!own && own.error().code != Errc::kNotFound) co_return Fail(own.error());
     if (!own || !Continues((*own)->definition, table)) lacking.push_back(table.name);
-    if (!own || !IsRestoredFromABackup((*own)->definition)) continue;
+    if (!own || !IsRestoredFromABackup((*own)->definition) || IsOriginalOf((*own)->definition, table)) continue;
     const auto is_source = [&](const std::string& id) {
       return IsRestoredFrom((*own)->definition, id, table.schema.id);
     };
