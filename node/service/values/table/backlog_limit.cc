@@ -16,19 +16,19 @@ Bytes CursorOfSlowestReader(const Fence& fence) {
   return lowest.value_or(Bytes());
 }
 
-Gauge& BytesGauge(const LocalShard& shard) {
+Gauge& BytesGauge(const ShardContext& shard) {
   return shard.env.metrics->gauge("dynamo_table_log_backlog_bytes",
                                   "Estimated disk space of the changes that wait for the log or a backup.");
 }
 
-Gauge& LimitGauge(const LocalShard& shard) {
+Gauge& LimitGauge(const ShardContext& shard) {
   return shard.env.metrics->gauge("dynamo_table_log_backlog_limit_bytes",
                                   "Backlog above which the log gets a hole; 0 until a change has waited.");
 }
 
 }  // namespace
 
-bool BacklogNeedsRound(const LocalShard& shard) {
+bool BacklogNeedsRound(const ShardContext& shard) {
   constexpr int64_t kLargeBytes = 32 << 20;
   const int64_t limit = LimitGauge(shard).value();
   return limit > 0 && BytesGauge(shard).value() > std::min(kLargeBytes, limit / 8);

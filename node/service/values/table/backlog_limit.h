@@ -14,7 +14,7 @@
 namespace dynamo::table {
 
 // The node's backlog is so large that the log must not wait for its next round.
-bool BacklogNeedsRound(const LocalShard& shard);
+bool BacklogNeedsRound(const ShardContext& shard);
 
 // One for each shard.
 class BacklogLimit {
