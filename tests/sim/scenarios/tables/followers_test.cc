@@ -88,5 +88,84 @@ TEST(Followers, ABurstMakesNoHoleAtASlowDestination) {
   EXPECT_FALSE(LogIsWholeAfterABurst("backlog-rations-no-writer"));
 }
 
+Duration PausesOfWriters(LoggedCluster& cluster) {
+  return std::chrono::milliseconds(cluster.Sample("dynamo_table_writers_paused_milliseconds_total"));
+}
+
+// The client fills half of the backlog in less than the time between two rounds.
+Duration PausesBesideAFastDestination(std::string_view bug) {
+  SimClusterConfig config = LoggedCluster::Config(bug, /*members=*/1);
+  config.service.log_round_interval = ServiceConfig().log_round_interval;
+  config.service.log_backlog_bytes = 48u << 20;
+  config.disk.sync_min = config.disk.sync_max = 50ms;
+  LoggedCluster cluster(config, /*n_val=*/1);
+  cluster.StartLog();
+  const BulkLoad load(&cluster, /*clients=*/1, /*item_bytes=*/100'000);
+  cluster.RunFor(25s);
+  return PausesOfWriters(cluster);
+}
+
+TEST(Followers, NoWriterWaitsForTheNextRoundOfAnIdleLog) {
+  EXPECT_LT(PausesBesideAFastDestination(kNoBug), 1s);
+  EXPECT_GT(PausesBesideAFastDestination("backlog-begins-no-round"), 2s);
+}
+
+// One node, whose destination has just gone down. Each item takes 2.4 % of the backlog's limit.
+class ClusterWithABacklog : public LoggedCluster {
+ public:
+  explicit ClusterWithABacklog(std::string_view bug) : LoggedCluster(WithLimit(bug), /*n_val=*/1) {
+    StartLog();
+    backups().SetFailures(1);
+  }
+
+  table::Item NextItem() {
+    return table::ItemWith({{"pk", table::Text("ann")},
+                            {"sk", table::Text(std::to_string(++items_))},
+                            {"text", table::Text(std::string(100'000, 'x'))}});
+  }
+  void WriteItems(int count) {
+    for (int i = 0; i < count; ++i) EXPECT_EQ(Write(NextItem()), table::Written::Outcome::kDone);
+  }
+
+ private:
+  static SimClusterConfig WithLimit(std::string_view bug) {
+    SimClusterConfig config = Config(bug, /*members=*/1);
+    config.service.log_backlog_bytes = 8u << 20;
+    return config;
+  }
+
+  int items_ = 0;
+};
+
+Duration PausesAfterARestartInAnOutage(std::string_view bug) {
+  ClusterWithABacklog cluster(bug);
+  cluster.RunFor(30s);
+  cluster.WriteItems(30);
+  cluster.Crash({0});
+  cluster.StartAll();
+  cluster.RunFor(10s);
+  cluster.WriteItems(3);
+  return PausesOfWriters(cluster);
+}
+
+TEST(Followers, ADestinationThatIsDownSlowsNoWriterAfterARestart) {
+  EXPECT_EQ(PausesAfterARestartInAnOutage(kNoBug), 0s);
+  EXPECT_GT(PausesAfterARestartInAnOutage("start-counts-as-progress"), 0s);
+}
+
+bool CommitsATransactionOfMoreThanItsRation(std::string_view bug) {
+  ClusterWithABacklog cluster(bug);
+  cluster.WriteItems(24);
+  cluster.RunFor(3s);
+  std::vector<table::TableWrite> writes(4);
+  for (table::TableWrite& each : writes) each = {cluster.orders, {table::WriteItem::Kind::kPut, cluster.NextItem()}};
+  return cluster.On(cluster.tables().Transact(std::move(writes), "", cluster.tables().NewDeadline())).has_value();
+}
+
+TEST(Followers, ATransactionIsNotRefusedForItsOwnWrites) {
+  EXPECT_TRUE(CommitsATransactionOfMoreThanItsRation(kNoBug));
+  EXPECT_FALSE(CommitsATransactionOfMoreThanItsRation("transaction-uses-up-its-ration"));
+}
+
 }  // namespace
 }  // namespace dynamo::sim
