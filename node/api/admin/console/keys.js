@@ -103,6 +103,8 @@ async function decoded({ headers, body }) {
   return new Uint8Array(await new Blob(pieces).arrayBuffer());
 }
 
+const isDeleted = ({ headers }) => headers.has('X-Riak-Deleted');
+
 async function readObject(type, bucket, key) {
   if (isDatabase(type, bucket)) return readRedisKey(bucket, key);
   const kind = typeCalled(type)?.datatype;
@@ -156,7 +158,6 @@ function open([type, bucket, key], filter, changed) {
 
 // ---- Changes
 
-const isDeleted = ({ headers }) => headers.has('X-Riak-Deleted');
 const isPassedOn = ([name]) => /^(link|content-encoding)$/i.test(name);
 
 /** A header's value as text. */
