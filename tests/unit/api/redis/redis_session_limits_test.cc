@@ -51,10 +51,10 @@ TEST_F(RedisSessionTest, OthersGetTheirTurnWhileTheKeysOfACommandAreGrouped) {
 }
 
 TEST_F(RedisSessionTest, NeighboursOfManyWordsAreSeparateStepsAlsoIfTheyArriveTogether) {
+  SteppedClock clock(io_.get_executor());
+  env_.clock = &clock;
   Ask(Repeated("SADD s" + Repeated(" m", 2500) + "\r\n", 3) + Repeated("INCR n\r\n", 1000));
-  EXPECT_EQ(std::ranges::count(redis_.steps, "s:1"), 3);
-  // The end of a turn may divide the short commands.
-  EXPECT_LT(redis_.steps.size(), 100u);
+  EXPECT_THAT(redis_.steps, testing::ElementsAre("s:1", "s:1", "s:1", "n:1000"));
 }
 
 TEST_F(RedisSessionTest, TheWordsOfAnInlineCommandNeedRoom) {
