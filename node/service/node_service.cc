@@ -126,6 +126,8 @@ std::vector<std::unique_ptr<Shard>> NodeService::State::MakeShards() {
     made.back()->sites().change_topology = std::bind_front(&State::ChangeTopology, this, env.link->self());
     made.back()->values().tables().Connect([this](ShardIndex index) { return &shards[index]->values().tables(); },
                                            std::bind_front(&State::ChangeTopology, this, env.link->self()));
+    made.back()->values().databases().Connect([this](ShardIndex index) { return &shards[index]->values().databases(); },
+                                              std::bind_front(&State::ChangeTopology, this, env.link->self()));
   }
   return made;
 }

@@ -16,6 +16,7 @@ import statistics
 import subprocess
 import sys
 
+import redis_exact
 import rows
 from harness import dynamodb_peers
 from rows import Result
@@ -76,6 +77,14 @@ The writes of linearizable keys and of the table are conditional. The peers are 
 
 The server time of a write includes its flushes, but the rounds are too short to include most compactions. The
 [production checklist](production.md#size) adds a reserve for them, and turns these figures into nodes, memory and disks.
+
+## Redis commands
+
+Here one client sends each request to the [default Redis database](redis.md) after the reply to the last one, so no two requests share a
+flush. Redis has two replicas, syncs each write, and waits for one replica with `WAIT`. The values have 100 bytes, and the keys of a request
+lie in different partitions. `tests/bench/redis_exact.py` measures this table alone.
+
+{redis_commands}
 """
 
 Runs = dict[tuple[str, str], list[Result]]
@@ -163,9 +172,11 @@ def main() -> int:
         runs = measure_in_turn(setup, arguments.rounds, arguments.seconds)
     if failed := [f"{name}, {mix}" for (name, mix), results in runs.items() if any(result.errors for result in results)]:
         sys.exit(f"requests have failed, so the page is unchanged: {'; '.join(failed)}")
+    redis_commands = redis_exact.table(redis_exact.measure_in_turn(arguments.binaries, arguments.rounds))
     processor = re.findall(r"^model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.MULTILINE) or [os.uname().machine]
     page = PAGE.format(arguments=" ".join(sys.argv[1:]), cores=len(os.sched_getaffinity(0)), processor=processor[0], rounds=arguments.rounds,
-                       keys=setup.scaled(KEYS), pairs=table_of_pairs(runs), costs=table_of_costs(runs), versions=versions)
+                       keys=setup.scaled(KEYS), pairs=table_of_pairs(runs), costs=table_of_costs(runs), versions=versions,
+                       redis_commands=redis_commands)
     (DOCS / "performance.md").write_text(page)
     (DOCS / "performance.svg").write_text(picture(runs))
     print(page)

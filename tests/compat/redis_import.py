@@ -648,9 +648,9 @@ def consistent_databases(binaries: pathlib.Path, folder: pathlib.Path) -> None:
         trial.ours.run([[b"SELECT", b"100"], [b"SET", b"soon", b"other"], [b"HDEL", b"hash", b"f"]])
         replaced = "Imported 2 objects; 5 already existed"
         trial.expect("replacing there", 0, replaced, url=url, options=(*into, "--existing", "replace"))
-        trial.redis.run([hash_of(b"pieces", 60_000)])
+        trial.redis.run([hash_of(b"pieces", 160_000)])
         refused = "Imported 0 objects; 6 already existed; 1 failed"
-        trial.expect("too many fields", 1, refused, "fewer than 50000 elements", url=url, options=(*into, "--existing", "replace"))
+        trial.expect("too many fields", 1, refused, "fewer than 150000 elements", url=url, options=(*into, "--existing", "replace"))
 
         trial.ctl("export", file, "--type", "redis-consistent").check_returncode()
         trial.expect("into an ordinary database", 0, written, url=file, options=("--into", "redis"))

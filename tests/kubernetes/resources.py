@@ -34,6 +34,7 @@ def refusals(kube: Kubernetes) -> str:
     wrong = [("spec.cluster", resource("DynamoBackup", "x", cluster="?watch=true", url=URL)),
              ("spec.grants[0].permissions[0]", resource("DynamoUser", "x", grants=[{"permissions": ["riak_kv.listkeys"]}])),
              ("spec.typeName", resource("DynamoBucketType", "x", typeName="t" * 65)),
+             ("name the policy", resource("DynamoBucketType", "x", typeName="redis")),
              ("spec.passwordSecret.name", resource("DynamoUser", "x", passwordSecret={"name": ".."}))]
     wrong += [("the policy consistent needs", resource("DynamoBucketType", "x", typeName="t", policy="consistent", **more))
               for more in ({"replicas": 4}, {"durability": "interval"}, {"datatype": "set"})]

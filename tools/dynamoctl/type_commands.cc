@@ -84,6 +84,11 @@ Status CreateType(const Settings& settings, const CreateTypeArguments& arguments
   if (!api.empty() && !arguments.has_policy)
     return Fail(Errc::kInvalidArgument,
                 fmt::format("{} need --policy consistent, and the policy cannot be changed later", api));
+  if (operation.name == "redis" && !arguments.has_policy) {
+    return Fail(Errc::kInvalidArgument,
+                "name the policy, which cannot be changed later: --policy consistent, as the first Redis command "
+                "chooses it, or --policy siblings for caches and sites, where a lock can have two holders");
+  }
   const auto done = client.Start(OperationId(arguments.operation_id, "type", json::serialize(ToJson(operation))),
                                  "create-bucket-type", operation);
   if (!done) return Fail(done.error());

@@ -44,13 +44,14 @@ spec:
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
                 - {rule: "size(dyn(self)) == 2 + (has(self.datatype) ? 1 : 0) + (has(self.policy) ? 1 : 0) + (has(self.durability) ? 1 : 0) + (has(self.replicas) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, typeName, datatype, policy, durability and replicas"}
-                - {rule: "self.cluster == oldSelf.cluster && self.typeName == oldSelf.typeName && self.policy == oldSelf.policy && self.durability == oldSelf.durability && has(self.datatype) == has(oldSelf.datatype) && (!has(self.datatype) || self.datatype == oldSelf.datatype)", message: only replicas can be changed}
-                - {rule: "self.policy != 'consistent' || (self.replicas in [1, 3, 5, 7] && self.durability == 'sync' && !has(self.datatype))", message: "the policy consistent needs 1, 3, 5 or 7 replicas, the durability sync, and no datatype"}
+                - {rule: "self.cluster == oldSelf.cluster && self.typeName == oldSelf.typeName && (has(self.policy) ? self.policy : 'siblings') == (has(oldSelf.policy) ? oldSelf.policy : 'siblings') && self.durability == oldSelf.durability && has(self.datatype) == has(oldSelf.datatype) && (!has(self.datatype) || self.datatype == oldSelf.datatype)", message: only replicas can be changed}
+                - {rule: "!has(self.policy) || self.policy != 'consistent' || (self.replicas in [1, 3, 5, 7] && self.durability == 'sync' && !has(self.datatype))", message: "the policy consistent needs 1, 3, 5 or 7 replicas, the durability sync, and no datatype"}
+                - {rule: "self.typeName != 'redis' || has(self.policy)", message: "name the policy, which cannot be changed later: consistent, as the first Redis command chooses it, or siblings for caches and sites, where a lock can have two holders"}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
                 typeName: {type: string, minLength: 1, maxLength: 64, pattern: "^[-_A-Za-z0-9]+$", description: Name of the bucket type.}
                 datatype: {type: string, enum: [counter, set, gset], description: "What the buckets hold. If not set, objects."}
-                policy: {type: string, enum: [siblings, lww, consistent], default: siblings, description: "What becomes of concurrent writes: both stay (siblings), the last one stays (lww), or a majority orders them (consistent)."}
+                policy: {type: string, enum: [siblings, lww, consistent], description: "What becomes of concurrent writes: both stay (siblings), the last one stays (lww), or a majority orders them (consistent). If not set, siblings; the type redis needs it."}
                 durability: {type: string, enum: [sync, interval, memory], default: sync, description: "When a write is acknowledged: once it is on disk (sync), or before."}
                 replicas: {type: integer, format: int32, minimum: 1, maximum: 16, default: 3, description: "Number of replicas of each key (N). With the policy consistent 1, 3, 5 or 7, and at most the number of nodes."}
             status:

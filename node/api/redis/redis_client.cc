@@ -23,7 +23,8 @@ RedisClient::RedisClient(const ApiEnv* api, RedisShard* shared, RedisPeer other_
       id(api->random->rng().Next() >> 16) {}
 
 bool RedisClient::IsConsistent(int in_database) const {
-  return in_database >= redis::kFirstConsistentDatabase || env->redis->IsConsistent(redis::kBucketType);
+  return in_database >= redis::kFirstConsistentDatabase || env->redis->IsConsistent(redis::kBucketType) ||
+         !env->redis->HasType(redis::kBucketType);
 }
 
 bool RedisClient::authenticated() const { return is_anonymous() || (user && env->auth->IsValid(*user)); }

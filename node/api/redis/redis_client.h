@@ -31,7 +31,8 @@ struct RedisShard {
   RedisMetrics metrics;
   RedisScripts scripts;
   RedisKeyCounts key_counts;
-  size_t keys_at_once = 0;  // That commands of several keys are running.
+  size_t keys_at_once = 0;   // That commands of several keys are running.
+  size_t running_steps = 0;  // Of all clients.
   TimePoint started;
   // The latest replies with the slot map, by subcommand.
   struct MapReply {
@@ -61,10 +62,13 @@ struct RedisPeer {
   std::function<void(bool)> on_served = {};
 };
 
-// A command of a client on its way to the reply.
 // Whether INFO may count the keys. For a user above a limit, it shows the last counts.
 enum class KeyCounting : uint8_t { kAllowed, kAboveLimit };
 
+// With which of its neighbours in a pipeline a command may form a step.
+enum class Joins : uint8_t { kNothing, kItsKey, kAnyKey };
+
+// A command of a client on its way to the reply.
 struct RedisRequest {
   const redis::CommandType* type = nullptr;  // nullptr: there is no such command.
   redis::Command words;
@@ -76,13 +80,14 @@ struct RedisRequest {
   // The text of an EVAL that is stored in its turn among the SCRIPT commands of its transaction.
   std::optional<Bytes> script_to_remember = std::nullopt;
   KeyCounting key_counting = KeyCounting::kAllowed;
+  Joins joins = Joins::kAnyKey;
 };
 
 // The key that a client watches, and its version then.
 struct WatchedKey {
   RedisKeyspace::Key key;
-  Bytes version;                             // Empty: the client has read another one since.
-  std::map<std::string, Bytes> others = {};  // Further consistent keys of the same slot, with their versions.
+  Bytes version;                                    // Empty: the client has read another one since.
+  std::map<RedisKeyspace::Key, Bytes> others = {};  // Further consistent keys, with their versions.
 };
 
 struct RedisClient {
@@ -91,7 +96,7 @@ struct RedisClient {
 
   // Whether the commands of Redis Cluster exist.
   bool with_cluster() const { return env->slot_map != nullptr; }
-  // Whether commands of several keys can be one step there.
+  // Whether commands of several keys can be one step there. A database that does not exist yet will be consistent.
   bool IsConsistent(int in_database) const;
   // Whether the client may do everything without a login, since the node has no users or is closing.
   bool is_anonymous() const { return !user && ServesAnonymous(env->auth); }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/api/redis/redis_keyspace.h"
+#include "node/core/redis/key_name.h"
 #include "node/env/async/task_group.h"
 
 namespace dynamo {
@@ -55,7 +56,10 @@ Async<Status> RedisKeyCounts::Count(const ApiEnv* env) {
   constexpr Duration kRestMax = std::chrono::seconds(10);
   const TimePoint began = env->clock->Now();
   std::vector<Async<Result<KeySample>>> calls;
-  const std::vector<int> databases = RedisKeyspace(env).Databases();
+  std::vector<int> databases = RedisKeyspace(env).Databases();
+  // INFO creates no bucket type, since monitors send it.
+  if (!env->redis->HasType(redis::kBucketType) && !env->handler->RingMembers().empty())
+    std::erase_if(databases, [](int database) { return database < redis::kFirstConsistentDatabase; });
   calls.reserve(databases.size());
   for (const int database : databases) calls.push_back(SampleOf(env, database));
   const auto samples = co_await AwaitAll(env->scope, std::move(calls));

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "node/core/redis/key_name.h"
@@ -16,11 +17,10 @@ namespace {
 
 constexpr size_t kCommandsAtOnce = 64;
 
-std::string_view HowToCreate(const Error& unknown_type) {
+std::string HowToCreate(const Error& unknown_type) {
   const auto* unknown = unknown_type.As<UnknownBucketType>();
-  return unknown != nullptr && unknown->name == redis::kConsistentBucketType
-             ? ": create it with dynamoctl type create redis-consistent --policy consistent"
-             : ": create it with dynamoctl type create redis --policy siblings --durability interval";
+  return fmt::format(": create it with dynamoctl type create {} --policy consistent",
+                     unknown != nullptr ? std::string_view(unknown->name) : redis::kBucketType);
 }
 
 }  // namespace
@@ -94,20 +94,34 @@ Async<Status> RedisKeyspace::CheckSiteTakesWrites(int database) const {
                   Effect::kNone});
 }
 
-Async<Status> RedisKeyspace::Clear(int database, std::function<bool()> abandoned) const {
-  const std::vector<redis::Command> del{{"del", ""}};
+Async<Status> RedisKeyspace::Clear(int database, Waiting* waiting) const {
+  constexpr int kAttemptsOfABusyKey = 4;
+  std::vector<redis::Command> del{{"del", ""}};
   uint64_t cursor = 0;
   bool no_majority = false;
   Status of_keys;
   do {
     const Result<Names> page = co_await NamesFrom(database, cursor);
     if (!page) co_return Fail(page.error());
-    for (size_t begin = 0; begin < page->names.size(); begin += kCommandsAtOnce) {
-      if (abandoned()) co_return Fail(Errc::kTimeout, "the client has closed the connection");
-      for (const auto& done : co_await RunOnSome(database, std::span(page->names).subspan(begin), del)) {
+    // Keys that were busy or locked are appended, until one has failed for good.
+    std::vector<std::string> names = page->names;
+    std::map<std::string, int> attempts;
+    for (size_t next = 0; next < names.size();) {
+      if (waiting->has_given_up()) {
+        del = {{std::string(redis::kDeleteOlderCommand), "", std::to_string(waiting->until)}};
+      } else {
+        waiting->until = env_->redis->CorrectedWallTime();
+      }
+      for (const auto& done : co_await RunOnSome(database, std::span(names).subspan(next), del)) {
+        const std::string name = names[next++];
         if (done) continue;
+        const Errc code = done.error().code;
+        if (code == Errc::kOverloaded && of_keys && ++attempts[name] < kAttemptsOfABusyKey) {
+          names.push_back(name);
+          continue;
+        }
         // Other errors, such as timeouts, would come again for each part, and slowly.
-        if (done.error().code != Errc::kQuorumUnmet && done.error().code != Errc::kUnavailable)
+        if (code != Errc::kQuorumUnmet && code != Errc::kUnavailable && code != Errc::kOverloaded)
           co_return Fail(done.error());
         if (of_keys) of_keys = Fail(done.error().WithCode(Errc::kQuorumUnmet));
       }

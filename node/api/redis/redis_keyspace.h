@@ -41,9 +41,14 @@ class RedisKeyspace {
     bool no_majority = false;  // As in NamePage.
   };
   Async<Result<Names>> NamesFrom(int database, uint64_t cursor) const;
+  // The client of a flush.
+  struct Waiting {
+    std::function<bool()> has_given_up = [] { return false; };
+    WallMicros until = 0;  // It has still waited then.
+  };
   // kQuorumUnmet: some keys have too few owners, or the listing may have missed some; all others are deleted.
-  // kTimeout also once `abandoned` is true.
-  Async<Status> Clear(int database, std::function<bool()> abandoned) const;
+  // Keys that are written after the client has given up stay. `waiting` outlives the call.
+  Async<Status> Clear(int database, Waiting* waiting) const;
   // kUnavailable: the database is shared, and this site is drained or stale.
   Async<Status> CheckSiteTakesWrites(int database) const;
   // The replies to TYPE for keys that a listing has found. Also with R=1 they are of the last acknowledged write.

@@ -9,9 +9,9 @@
 #include "common/base/check.h"
 #include "common/base/text.h"
 #include "node/api/redis/commands/redis_commands.h"
+#include "node/api/redis/redis_atomic_step.h"
 #include "node/api/redis/redis_batch.h"
 #include "node/api/redis/redis_held_parts.h"
-#include "node/api/redis/redis_slot_step.h"
 #include "node/api/redis/redis_subcommands.h"
 #include "node/core/redis/call.h"
 #include "node/core/redis/key_name.h"
@@ -66,11 +66,14 @@ bool MayChange(const RedisRequest& request, const RedisKeyspace::Key& key) {
 }
 
 // From the first barrier on, commands are not in the step that checks the watched key.
-std::optional<redis::Reply> RefuseUnguarded(const std::vector<RedisRequest>& requests, const RedisKeyspace::Key& key) {
-  const auto barrier = std::ranges::find_if(requests, IsBarrier);
-  if (std::none_of(barrier, requests.end(), [&](const RedisRequest& later) { return MayChange(later, key); })) {
-    return std::nullopt;
-  }
+std::optional<redis::Reply> RefuseUnguarded(const std::vector<RedisRequest>& requests, const WatchedKey& watched,
+                                            bool (*is_barrier)(const RedisRequest&)) {
+  const auto barrier = std::ranges::find_if(requests, is_barrier);
+  const auto may_change_one = [&watched](const RedisRequest& later) {
+    const auto may_change = [&later](const auto& other) { return MayChange(later, other.first); };
+    return MayChange(later, watched.key) || std::ranges::any_of(watched.others, may_change);
+  };
+  if (std::none_of(barrier, requests.end(), may_change_one)) return std::nullopt;
   return redis::Reply::Error(
       fmt::format("EXECABORT Transaction discarded: WATCH cannot guard its key from '{}' on, see docs/redis.md",
                   barrier->type->name));
@@ -307,6 +310,30 @@ Async<std::optional<redis::Reply>> RunPart(RedisClient* client, std::span<RedisR
   co_return std::nullopt;
 }
 
+// As RunPart, in a consistent database: all commands between two listings or flushes are one step.
+Async<std::optional<redis::Reply>> RunInAtomicSteps(RedisClient* client, std::span<RedisRequest> requests,
+                                                    const WatchedKey* watched, RedisTimeAllowance* time) {
+  bool failed = false;
+  auto begin = requests.begin();
+  do {
+    const auto barrier = std::find_if(begin, requests.end(), EndsAtomicStep);
+    if (!failed && (begin == requests.begin() || time->Admits(client->env->clock->Now()))) {
+      RedisAtomicStep step(client, {begin, barrier}, std::exchange(watched, nullptr));
+      std::optional<redis::Reply> refusal = co_await step.Run();
+      if (refusal && begin == requests.begin()) co_return refusal;
+      failed = refusal.has_value();
+    }
+    // Key by key, these would not be atomic.
+    for (RedisRequest& left : std::span(begin, barrier)) {
+      if (!left.reply && !left.keys.empty()) left.reply = failed ? redis::NotRun() : RedisTimeAllowance::Refusal();
+    }
+    const auto end = barrier == requests.end() ? barrier : barrier + 1;
+    co_await RunPart(client, {begin, end}, /*watched=*/std::nullopt, time, &failed);
+    begin = end;
+  } while (begin != requests.end());
+  co_return std::nullopt;
+}
+
 }  // namespace
 
 RedisRequest CheckRedisRequest(const RedisClient& client, redis::Command words, int database) {
@@ -352,10 +379,12 @@ bool RunsOnKeys(const RedisRequest& request) { return !request.reply && !request
 
 Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::vector<RedisRequest>* requests,
                                                     std::optional<WatchedKey> watched) {
-  RedisSlotStep slot_step(client, requests, watched ? &*watched : nullptr);
-  if (!slot_step.applies()) {
-    if (slot_step.is_required()) co_return RefuseAll(CrossSlotError(), requests);
-    if (auto refusal = watched ? RefuseUnguarded(*requests, watched->key) : std::nullopt) co_return refusal;
+  const WatchedKey* const guarded = watched ? &*watched : nullptr;
+  const RedisAtomicity atomicity = AtomicityOf(*client, *requests, guarded);
+  if (atomicity.refusal) co_return RefuseAll(*atomicity.refusal, requests);
+  if (watched) {
+    if (auto refusal = RefuseUnguarded(*requests, *watched, atomicity.applies ? EndsAtomicStep : IsBarrier))
+      co_return refusal;
   }
   BodyBudget* const budget = client->env->limits.redis_key_memory;
   BodyReservation room(budget);
@@ -365,10 +394,7 @@ Async<std::optional<redis::Reply>> RunRedisRequests(RedisClient* client, std::ve
   }
   RedisTimeAllowance time(client->env->clock->Now(), &client->peer.has_gone);
   if (auto refusal = co_await ResolveScripts(client, requests, &time)) co_return refusal;
-  if (slot_step.applies()) {
-    if (auto refusal = co_await slot_step.Run()) co_return refusal;
-    watched.reset();
-  }
+  if (atomicity.applies) co_return co_await RunInAtomicSteps(client, *requests, guarded, &time);
   bool failed = false;
   size_t begin = 0;
   for (HeldPart& part : HeldPartsOf(*requests, watched)) {

@@ -21,7 +21,7 @@ bool RunsOnKeys(const RedisRequest& request);
 
 // Gives each request its reply. None of them is MULTI, EXEC, DISCARD or RESET. The commands of one key are one step,
 // unless a command such as RENAME or FLUSHDB stands between them. The step of the watched key is the first. No step
-// writes after one that has failed.
+// writes after one that has failed. In a consistent database, the commands of all keys are one step.
 //
 // Returns the reply to the whole transaction if the watched key has changed, or something else has kept it from
 // beginning, as when there is no memory for its keys. `requests` outlives the call.

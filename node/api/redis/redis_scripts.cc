@@ -166,7 +166,8 @@ Async<redis::Reply> RedisScripts::Flush(const ApiEnv* env) {
   const RedisKeyspace keys(env);
   if (const Status open = co_await keys.CheckSiteTakesWrites(redis::kScriptsDatabase); !open)
     co_return RedisErrorOf(open.error());
-  const Status cleared = co_await keys.Clear(redis::kScriptsDatabase, /*abandoned=*/[] { return false; });
+  RedisKeyspace::Waiting waiting;
+  const Status cleared = co_await keys.Clear(redis::kScriptsDatabase, &waiting);
   *this = {};
   co_return cleared ? redis::Reply::Ok()
                     : AfterPartialEffect(RedisErrorOf(cleared.error()), "some of the scripts may be deleted");

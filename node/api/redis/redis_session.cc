@@ -7,8 +7,10 @@
 
 #include "common/base/text.h"
 #include "node/api/redis/commands/redis_commands.h"
+#include "node/api/redis/redis_atomic_step.h"
 #include "node/api/redis/redis_batch.h"
 #include "node/api/redis/redis_requests.h"
+#include "node/core/redis/key_name.h"
 #include "node/core/redis/resp_writer.h"
 #include "node/protocol/error_text.h"
 
@@ -26,6 +28,12 @@ constexpr Duration kAnswerTime{100'000};
 constexpr ptrdiff_t kValuesOfAStepMax = 8;
 // Of the words of such a step: the shard serves no other client while it runs, and its words are kept twice.
 constexpr size_t kWordBytesOfAStepMax = 128u << 10;
+// A step of several partitions takes five rounds between the nodes, and writes each key twice. That pays only if it has
+// many keys, and if few other clients keep the nodes busy: the single steps of many clients share their rounds.
+constexpr size_t kOtherKeysOfAStepMin = 7, kRunningStepsMax = 2;
+constexpr size_t kCommandsOfAStepMax = 512;
+// After such a step has met a lock or a failure, so that the pipelines of a busy key do not keep locking it.
+constexpr Duration kPauseOfOtherKeys = std::chrono::seconds(10);
 // Each reads a page of names and their values, and may still be too quick for RedisTimeAllowance.
 constexpr ptrdiff_t kListingsOfATransactionMax = 100;
 // A map of 4,096 partitions has 370 KB.
@@ -284,13 +292,13 @@ Async<Bytes> RedisSession::Answer() {
   client_.replies.Reset();
   unsent_bytes_ = 0;
   Bytes out;
-  std::vector<RedisRequest> step;
-  size_t word_bytes = 0;  // Of the step.
+  Step step;
   const TimePoint began = client_.env->clock->Now();
   TimePoint turn_ends = began + kTurn;
   for (size_t taken = 0; taken < kCommandsAtATime && out.size() < RedisReplyBudget::kBytesAtATime && !ended();
        ++taken) {
-    const bool alone = !postponed_.empty();
+    const bool was_postponed = !postponed_.empty();
+    const bool alone = was_postponed && postponed_.front().joins == Joins::kNothing;
     // Each may take the work of a whole step, and need not suspend.
     if (alone || (taken > 0 && client_.env->clock->Now() >= turn_ends)) {
       co_await client_.env->scope->Yield();
@@ -298,7 +306,8 @@ Async<Bytes> RedisSession::Answer() {
     }
     if (!out.empty() && turn_ends >= began + kAnswerTime) break;
     bool interrupted = false;
-    std::optional<RedisRequest> request = alone ? std::optional(std::move(postponed_.front())) : Next(&interrupted);
+    std::optional<RedisRequest> request =
+        was_postponed ? std::optional(std::move(postponed_.front())) : Next(&interrupted);
     while (interrupted) {
       co_await client_.env->scope->Yield();
       request = Next(&interrupted);
@@ -310,18 +319,19 @@ Async<Bytes> RedisSession::Answer() {
       break;
     }
     if (transaction_ || !idle()) client_.close.Begin();
-    if (alone) {
+    if (was_postponed) {
       postponed_.pop_front();
     } else {
       Admit(&*request);
       CheckLimits(&*request);
+      if (NeedsNewType(*request)) co_await CreateTypeFor(&*request);
     }
-    const size_t more_bytes = BytesOfWords(*request);
-    if (!step.empty() && (word_bytes + more_bytes > kWordBytesOfAStepMax || !JoinsStep(step, *request))) {
+    if (!step.requests.empty() && !Join(*request, &step)) {
+      const size_t later = postponed_.size();
       co_await Run(std::exchange(step, {}), &out);
       // Long replies are sent first, since they take the room for the next one.
-      if (!postponed_.empty() || out.size() >= RedisReplyBudget::kBytesAtATime) {
-        postponed_.push_back(*std::move(request));
+      if (postponed_.size() > later || out.size() >= RedisReplyBudget::kBytesAtATime) {
+        postponed_.insert(std::prev(postponed_.end(), static_cast<ptrdiff_t>(later)), *std::move(request));
         continue;
       }
     }
@@ -334,11 +344,11 @@ Async<Bytes> RedisSession::Answer() {
     }
     if (request->reply && type != nullptr) OnRefused(*request);
     if (!request->reply && type->of_session()) request->reply = co_await Control(type);
-    word_bytes = (step.empty() ? 0 : word_bytes) + more_bytes;
-    step.push_back(*std::move(request));
-    if (alone || !HasOneKey(step.back())) co_await Run(std::exchange(step, {}), &out);
+    step.word_bytes += BytesOfWords(*request);
+    step.requests.push_back(*std::move(request));
+    if (alone || !HasOneKey(step.requests.back())) co_await Run(std::exchange(step, {}), &out);
   }
-  if (!step.empty()) co_await Run(std::move(step), &out);
+  if (!step.requests.empty()) co_await Run(std::move(step), &out);
   if (idle()) OnAllAnswered();
   running_bytes_ = 0;
   for (const RedisRequest& request : postponed_) running_bytes_ += BytesOfRequest(request);
@@ -356,26 +366,88 @@ Async<Bytes> RedisSession::Answer() {
   co_return out;
 }
 
-Async<> RedisSession::Run(std::vector<RedisRequest> requests, Bytes* out) {
-  const TimePoint began = client_.env->clock->Now();
-  std::vector<redis::Command> joined;
-  if (requests.size() > 1) {
-    joined.reserve(requests.size());
-    for (const RedisRequest& request : requests) joined.push_back(request.words);
+bool RedisSession::NeedsNewType(const RedisRequest& request) const {
+  // Monitors send INFO.
+  if (request.reply || !UsesTheStore(request) || request.type->Is(redis::SessionCommand::kInfo)) return false;
+  // The type also has the scripts of the further databases.
+  const bool uses_type = request.database < redis::kFirstConsistentDatabase || request.type->of_session();
+  return uses_type && !client_.env->redis->HasType(redis::kBucketType);
+}
+
+Async<> RedisSession::CreateTypeFor(RedisRequest* request) {
+  const Status created = co_await client_.env->redis->CreateType(std::string(redis::kBucketType));
+  // A script without keys runs without the store.
+  if (created || (request->keys.empty() && request->type->Is(redis::SessionCommand::kEval))) co_return;
+  request->reply = RedisErrorOf(created.error());
+}
+
+bool RedisSession::MayJoinOtherKeys(const RedisRequest& request) const {
+  if (request.joins != Joins::kAnyKey || !HasOneKey(request) || request.type->of_session()) return false;
+  if (client_.watched || client_.shard->running_steps >= kRunningStepsMax) return false;
+  if (request.type->needs == redis::CommandType::Needs::kRandom || !client_.IsConsistent(request.database))
+    return false;
+  return client_.env->clock->Now() >= joins_other_keys_from_ &&
+         client_.env->redis->HasTransactions(redis::TypeOfDatabase(request.database));
+}
+
+bool RedisSession::Join(const RedisRequest& request, Step* step) const {
+  if (request.joins == Joins::kNothing || step->word_bytes + BytesOfWords(request) > kWordBytesOfAStepMax) return false;
+  if (step->other_keys == 0 && JoinsStep(step->requests, request)) return true;
+  const RedisRequest& last = step->requests.back();
+  if (step->requests.size() >= kCommandsOfAStepMax || !MayJoinOtherKeys(last) || !MayJoinOtherKeys(request))
+    return false;
+  if (step->other_keys == 0 || request.words[1] != last.words[1]) ++step->other_keys;
+  return true;
+}
+
+void RedisSession::Postpone(std::vector<RedisRequest> requests, Joins joins) {
+  for (RedisRequest& request : requests) request.joins = joins;
+  postponed_.insert(postponed_.begin(), std::make_move_iterator(requests.begin()),
+                    std::make_move_iterator(requests.end()));
+}
+
+// All take effect at one instant, so no client sees a later command before an earlier one.
+Async<bool> RedisSession::RunOnOtherKeys(Step* step) {
+  if (step->other_keys >= kOtherKeysOfAStepMin) {
+    RedisAtomicStep atomic(&client_, step->requests, /*watched=*/nullptr);
+    if (co_await atomic.TryToRun()) co_return true;
+    joins_other_keys_from_ = client_.env->clock->Now() + kPauseOfOtherKeys;
   }
+  Postpone(std::move(step->requests), Joins::kItsKey);
+  co_return false;
+}
+
+Async<bool> RedisSession::RunOnOneKey(std::vector<RedisRequest>* requests) {
+  std::vector<redis::Command> joined;
+  if (requests->size() > 1) {
+    joined.reserve(requests->size());
+    for (const RedisRequest& request : *requests) joined.push_back(request.words);
+  }
+  // What is refused here is alone in its step, and has its reply.
+  co_await RunRedisRequests(&client_, requests, std::nullopt);
+  if (joined.empty() || !requests->front().step_too_large) co_return true;
+  requests->clear();
+  for (redis::Command& words : joined)
+    requests->push_back(CheckRedisRequest(client_, std::move(words), client_.database));
+  Postpone(std::move(*requests), Joins::kNothing);
+  co_return false;
+}
+
+Async<> RedisSession::Run(Step step, Bytes* out) {
+  const TimePoint began = client_.env->clock->Now();
+  std::vector<RedisRequest>& requests = step.requests;
+  bool has_run = true;
+  ++client_.shard->running_steps;
   if (RedisBatch alone(&client_); requests.size() == 1 && alone.IsPlain(requests.front())) {
     co_await alone.RunPlain(&requests.front());
+  } else if (step.other_keys > 0) {
+    has_run = co_await RunOnOtherKeys(&step);
   } else {
-    // What is refused here is alone in its step, and has its reply.
-    co_await RunRedisRequests(&client_, &requests, std::nullopt);
+    has_run = co_await RunOnOneKey(&requests);
   }
+  --client_.shard->running_steps;
   client_.replies.ForgetRefusal();
-  if (!joined.empty() && requests.front().step_too_large) {
-    for (redis::Command& words : joined) {
-      postponed_.push_back(CheckRedisRequest(client_, std::move(words), client_.database));
-    }
-    co_return;
-  }
+  if (!has_run) co_return;
   for (RedisRequest& request : requests) {
     Count(request, began);
     redis::Reply reply = std::exchange(*request.reply, {});

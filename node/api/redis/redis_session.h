@@ -1,7 +1,8 @@
 // One client of the Redis API, from the bytes that it sends to the bytes that it gets. It needs no socket.
 //
 // Commands take effect in their order. Short neighbours of one key are one step, as are all of one key in a
-// transaction. Neighbours that pass a limit together run one by one instead.
+// transaction. In a consistent database, so are many neighbours of different keys. Neighbours that pass a limit
+// together run in smaller steps instead.
 #pragma once
 
 #include <list>
@@ -65,8 +66,27 @@ class RedisSession {
   // nullopt: none has arrived as a whole, or it is `interrupted` after many empty ones. One without words has the error
   // reply that ends the session.
   std::optional<RedisRequest> Next(bool* interrupted);
-  // Runs the requests, and writes their replies; or postpones all, if they are too much for one step.
-  Async<> Run(std::vector<RedisRequest> requests, Bytes* out);
+  // Neighbours in a pipeline.
+  struct Step {
+    std::vector<RedisRequest> requests;
+    size_t word_bytes = 0;
+    size_t other_keys = 0;  // So many requests are here only by Joins::kAnyKey.
+  };
+  // False: the request has to begin another step.
+  bool Join(const RedisRequest& request, Step* step) const;
+  bool MayJoinOtherKeys(const RedisRequest& request) const;
+  // Runs the requests, and writes their replies; or postpones all, if they are to run in smaller steps.
+  Async<> Run(Step step, Bytes* out);
+  // These two give the requests their replies. False: they have postponed them instead. The second one also takes a
+  // single request of any kind.
+  Async<bool> RunOnOtherKeys(Step* step);
+  Async<bool> RunOnOneKey(std::vector<RedisRequest>* requests);
+  // They run next.
+  void Postpone(std::vector<RedisRequest> requests, Joins joins);
+  // The request uses the bucket type `redis`, which does not exist yet.
+  bool NeedsNewType(const RedisRequest& request) const;
+  // Gives the request the error reply if the creation fails.
+  Async<> CreateTypeFor(RedisRequest* request);
   void Count(const RedisRequest& request, TimePoint began);
   // Counts what waits against the budget. False: there is no room for it.
   bool Reserve();
@@ -88,7 +108,7 @@ class RedisSession {
   RedisClient client_;
   RespReader reader_;
   BodyReservation room_;
-  std::list<RedisRequest> postponed_;  // They come before what the reader has, and each runs alone.
+  std::list<RedisRequest> postponed_;  // They come before what the reader has.
   size_t running_bytes_ = 0;           // Includes the postponed ones.
   size_t unsent_bytes_ = 0;            // Of the last replies, as far as the budget for replies does not count them.
   size_t awaited_bytes_ = 0;           // The room that the command that is arriving has waited for.
@@ -97,6 +117,7 @@ class RedisSession {
   // Within a pipeline of a user with limits, or since its WATCH.
   usage::ClientRequest::Follows follows_ = usage::ClientRequest::Follows::kNothing;
   TimePoint refusal_ends_;
+  TimePoint joins_other_keys_from_ = TimePoint::min();
 };
 
 }  // namespace dynamo

@@ -144,6 +144,9 @@ class MeteredEnv::Handlers final : public RequestHandler,
   NodeId node_id() const override { return objects_->node_id(); }
   bool Leaving() const override { return objects_->Leaving(); }
   bool IsConsistent(std::string_view type) const override { return redis_->IsConsistent(type); }
+  bool HasTransactions(std::string_view type) const override { return redis_->HasTransactions(type); }
+  bool HasType(std::string_view type) const override { return redis_->HasType(type); }
+  Async<Status> CreateType(std::string type) override { return redis_->CreateType(std::move(type)); }
   WallMicros CorrectedWallTime() const override { return redis_->CorrectedWallTime(); }
   Status CheckNotRemoved() const override { return redis_->CheckNotRemoved(); }
   LongSteps& long_steps() override { return redis_->long_steps(); }

@@ -16,14 +16,16 @@ Error LacksSpaceFor(Space need) {
 
 }  // namespace
 
-Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page) const {
+Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page,
+                        Turn* turn) const {
   View view(&names, &objects_, last_version_ + 1, inputs_.now, page, tally_, inputs_.median_time);
+  view.Begin(inputs_.partition, View::Mode::kRead, turn);
   return procedure(&view);
 }
 
 std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& receipt_name,
                                          const std::vector<KeyName>& names, const Procedure& procedure,
-                                         const Page* page) {
+                                         const Page* page, Turn* turn) {
   if (!receipts_.contains(receipt_name)) {
     Result<Receipt> stored = Receipt::Of(objects_.at(receipt_name));
     if (!stored) return Fail(std::move(stored.error()));
@@ -34,7 +36,12 @@ std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& rece
   if (receipt.IsFullFor(id)) return std::nullopt;
 
   View view(&names, &objects_, ++last_version_, inputs_.now, page, tally_, inputs_.median_time);
+  view.Begin(inputs_.partition, View::Mode::kChange, turn);
   Reply reply = procedure(&view);
+  if (turn != nullptr && turn->waits) {
+    --last_version_;
+    return reply;
+  }
   DYNAMO_CHECK(view.version() >= last_version_);  // Rule 8.
   last_version_ = view.version();
   if (reply) {
@@ -45,13 +52,18 @@ std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& rece
   return reply;
 }
 
+bool StepBuilder::IsPlacedHere(const KeyName& name) const {
+  if (PartitionBitsOf(name.bucket) != 0) return PartitionIn(name.bucket, name.key) == inputs_.partition;
+  return name.bucket.starts_with(kPositionInKeyMark) && name.key.size() >= kPositionInKeyBytes &&
+         PartitionOfPrefix(PrefixOfKey(name.key), inputs_.partitions) == inputs_.partition;
+}
+
 Status StepBuilder::Keep(View* view, size_t reply_bytes) {
   Objects writes = view->TakeWrites();
   std::vector<Bytes> encoded;
   size_t bytes = 0;
   for (const auto& [name, object] : writes) {
-    const bool is_here = PartitionBitsOf(name.bucket) != 0 && PartitionIn(name.bucket, name.key) == inputs_.partition;
-    if (!is_here && !objects_.contains(name))
+    if (!IsPlacedHere(name) && !objects_.contains(name))
       return Fail(Errc::kInvalidArgument, "the request writes a key of another partition");
     if (const Space need = view->SpaceFor(object); need > inputs_.space) return Fail(LacksSpaceFor(need));
     bytes += encoded.emplace_back(EncodeObject(object)).size();

@@ -22,19 +22,21 @@ class StepBuilder {
     PartitionId partition = 0;
     Tally tally = {};  // Of the step before.
     WallMicros median_time = 0;
+    uint32_t partitions = 0;  // Of the ring.
   };
   // `objects`: the current state of all keys and receipts that the calls name.
   StepBuilder(Objects objects, const Inputs& inputs)
       : objects_(std::move(objects)), inputs_(inputs), last_version_(inputs.last_version), tally_(inputs.tally) {}
 
   // The procedure's writes are dropped.
-  Reply Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page = nullptr) const;
+  Reply Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page = nullptr,
+             Turn* turn = nullptr) const;
   // A repeated change gets its first reply, also if that was an error. kTooLarge: the change writes more than
   // kCallBytesMax, with its reply if that is long. kReadOnly: there is no space for its values. kCorrupt: the receipt
   // is malformed. nullopt: the receipt is full (Receipt::IsFullFor), and the change has not run. A call with a
-  // page precedes the other changes of its step, which the page lacks.
+  // page precedes the other changes of its step, which the page lacks. A change that waits (see Turn) has not run.
   std::optional<Reply> Change(const ChangeId& id, const KeyName& receipt_name, const std::vector<KeyName>& names,
-                              const Procedure& procedure, const Page* page = nullptr);
+                              const Procedure& procedure, const Page* page = nullptr, Turn* turn = nullptr);
 
   Version last_version() const { return last_version_; }
   const Tally& tally() const { return tally_; }
@@ -48,6 +50,7 @@ class StepBuilder {
 
  private:
   Status Keep(View* view, size_t reply_bytes);
+  bool IsPlacedHere(const KeyName& name) const;
 
   Objects objects_;
   Inputs inputs_;

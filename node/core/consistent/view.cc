@@ -8,6 +8,26 @@ const Object& View::Get(size_t key) const {
   return written != writes_.end() ? written->second : objects_->at(name);
 }
 
+void View::Begin(PartitionId partition, Mode mode, Turn* turn) {
+  partition_ = partition;
+  mode_ = mode;
+  turn_ = turn;
+}
+
+void View::Wait() {
+  if (turn_ != nullptr) turn_->waits = turn_->may_wait;
+}
+
+void View::WakeOthers() {
+  if (turn_ != nullptr) turn_->wakes_others = true;
+}
+
+const Object* View::Find(const KeyName& name) const {
+  if (const auto written = writes_.find(name); written != writes_.end()) return &written->second;
+  const auto read = objects_->find(name);
+  return read == objects_->end() ? nullptr : &read->second;
+}
+
 std::string_view View::ValueAt(size_t key) const {
   const Object& object = Get(key);
   return object.siblings.empty() ? std::string_view() : object.siblings.front().content.value;
@@ -27,6 +47,8 @@ void View::Put(KeyName name, Bytes value, std::optional<WallMicros> modified) {
   sibling.content.value = std::move(value);
   writes_[std::move(name)] = ObjectOfChange(version_, std::move(sibling));
 }
+
+void View::Put(KeyName name, Sibling value) { writes_[std::move(name)] = ObjectOfChange(version_, std::move(value)); }
 
 void View::PutTombstone(KeyName name) {
   writes_[std::move(name)] = ObjectOfChange(version_, {{}, /*tombstone=*/true, now_, {}});

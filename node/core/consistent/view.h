@@ -29,6 +29,13 @@ using Objects = std::map<KeyName, Object>;
 // What the disks of a group's majority have space for. Each includes those before it.
 enum class Space : uint8_t { kForBookkeeping, kForDeletions, kForValues };
 
+// What a leader and a procedure tell each other about one run of a call.
+struct Turn {
+  bool may_wait = false;  // The leader can put the call aside, and run it again soon.
+  bool waits = false;
+  bool wakes_others = false;
+};
+
 // The keys of a call, by their place in the call. A key that is named twice is one key.
 class View {
  public:
@@ -43,12 +50,21 @@ class View {
         median_time_(median_time),
         tally_(tally) {}
 
+  // Precedes the procedure. `turn` may be nullptr, and outlives the view.
+  enum class Mode : uint8_t { kRead, kChange };
+  void Begin(PartitionId partition, Mode mode, Turn* turn);
+
   const std::vector<KeyName>& names() const { return *names_; }
+  PartitionId partition() const { return partition_; }
+  // False: the writes are dropped.
+  bool is_change() const { return mode_ == Mode::kChange; }
   // The leader's clock. No guarantee depends on it.
   WallMicros now() const { return now_; }
 
   // The key after all earlier changes, and after this call's own writes. Its timestamp is its version.
   const Object& Get(size_t key) const;
+  // The same for a key that the call has not named (see FurtherKeys). nullptr: the leader has not read it.
+  const Object* Find(const KeyName& name) const;
   // Empty: the key is absent. Valid until the key is written.
   std::string_view ValueAt(size_t key) const;
   // `modified`: the time that clients are shown, if that is not now.
@@ -56,13 +72,19 @@ class View {
   void PutTombstone(size_t key, std::optional<WallMicros> modified = {});
   // The same, but writes nothing if the key has no value.
   void Delete(size_t key);
-  // These two write a key that the call has not named. The call fails unless the key is in an ordered bucket, and in
-  // this partition.
+  // These three write a key that the call has not named. The call fails unless the key begins with its position, as in
+  // an ordered bucket, and is in this partition.
+  void Put(KeyName name, Sibling value);
   void Put(KeyName name, Bytes value, std::optional<WallMicros> modified = {});
   void PutTombstone(KeyName name);
 
   // The first page of the call's range, after all earlier changes. nullptr: the call has no range.
   const Page* page() const { return page_; }
+
+  // The call cannot run before another one has called WakeOthers. Its reply and its writes count only if the leader
+  // does not let it wait.
+  void Wait();
+  void WakeOthers();
 
   // A full disk takes all writes of this call. They are few, or finish what was admitted before.
   void UseReserve() { need_ = Space::kForBookkeeping; }
@@ -100,6 +122,9 @@ class View {
   Tally tally_;
   Objects writes_;
   Space need_ = Space::kForValues;
+  PartitionId partition_ = 0;
+  Mode mode_ = Mode::kRead;
+  Turn* turn_ = nullptr;
 };
 
 // The writes are dropped if the reply is an error.

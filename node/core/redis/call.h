@@ -161,7 +161,9 @@ Reply SScan(Call& call);
 
 // ---- key_commands.cc
 Reply Del(Call& call);
+Reply DelOlder(Call& call);
 Reply Dump(Call& call);
+Bytes DumpOf(const KeyState& key);
 Reply Exists(Call& call);
 Reply Hold(Call& call);
 Reply Mark(Call& call);

@@ -36,6 +36,7 @@ constexpr CommandType kTable[] = {
     {"expire", -3, Expire, kMayPut, Keys::kFirst},
     {"expireat", -3, ExpireAt, kMayPut, Keys::kFirst},
     {"expiretime", 2, ExpireTime, kMayGet, Keys::kFirst},
+    {"flush.older", 3, DelOlder, kMayDelete, Keys::kFirst, Needs::kNone, kInternal},
     {"flushall", -1, SessionCommand::kFlushAll, kMayDelete},
     {"flushdb", -1, SessionCommand::kFlushDb, kMayDelete},
     {"get", 2, Get, kMayGet, Keys::kFirst, Needs::kNone, kLargeReply},

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cmath>
 #include <numeric>
+#include <ranges>
+#include <set>
 #include <utility>
 
 #include "common/base/text.h"
@@ -52,13 +54,6 @@ uint64_t WorkOfMagnitude(long double number) {
   return std::isnormal(number) ? WorkOfDigits(static_cast<uint64_t>(std::abs(std::ilogb(number))) * 3 / 10) : 0;
 }
 
-const CommandType* FindCommandType(std::string_view name) {
-  const std::string lower = ToLower(name);
-  const std::span<const CommandType> all = CommandTypes();
-  const auto found = std::ranges::lower_bound(all, std::string_view(lower), {}, &CommandType::name);
-  return found == all.end() || found->name != lower ? nullptr : &*found;
-}
-
 // nullptr: it does not run on a key's state.
 const CommandType* KeyCommandOf(const Command& command) {
   const CommandType* type = command.empty() ? nullptr : FindCommandType(command[0]);
@@ -78,6 +73,15 @@ std::variant<std::vector<size_t>, Reply> CountedKeysOf(const Command& command) {
 }
 
 }  // namespace
+
+const CommandType* FindCommandType(std::string_view name) {
+  const std::string lower = ToLower(name);
+  const std::span<const CommandType> all = CommandTypes();
+  const auto found = std::ranges::lower_bound(all, std::string_view(lower), {}, &CommandType::name);
+  return found == all.end() || found->name != lower ? nullptr : &*found;
+}
+
+bool IsScript(const CommandType& type) { return type.Has(CommandType::kRunsScript) || type.Is(SessionCommand::kEval); }
 
 const CommandType* TypeOf(std::string_view name, bool with_cluster) {
   const CommandType* type = FindCommandType(name);
@@ -108,6 +112,20 @@ std::variant<std::vector<size_t>, Reply> KeysOf(const CommandType& type, const C
   std::vector<size_t> keys;
   for (size_t at = 1; at < command.size(); at += pairs ? 2 : 1) keys.push_back(at);
   return keys;
+}
+
+std::vector<Command> CommandsForEachKey(const CommandType& type, const Command& command,
+                                        const std::vector<size_t>& keys) {
+  std::vector<Command> each;
+  std::set<std::string_view> further_sets;
+  for (const size_t at : keys) {
+    // A further copy of a set changes no union, intersection or difference.
+    const bool is_further_set = type.needs == CommandType::Needs::kAll && !type.writes() && !each.empty();
+    if (is_further_set && !further_sets.insert(command[at]).second) continue;
+    Command& one = each.emplace_back(Command{command[0], command[at]});
+    if (type.keys == CommandType::Keys::kPairs) one.push_back(command[at + 1]);
+  }
+  return each;
 }
 
 Reply Combine(const CommandType& type, std::vector<Reply> replies) {
@@ -197,7 +215,7 @@ Result<Results> RunStep(const std::vector<Command>& commands, Step step) {
   std::vector<Reply> replies;
   replies.reserve(commands.size());
   const size_t string_bytes = key->value().size();
-  // Only in a transaction does a script share its step.
+  // The node has ended a script, which must change nothing.
   std::optional<Error> of_script;
   bool any_at_limit = false;
   for (const Command& command : commands) {
@@ -211,7 +229,7 @@ Result<Results> RunStep(const std::vector<Command>& commands, Step step) {
                               kStepWorkMax));
     }
     const CommandType* type = CommandOfStep(step, command);
-    step.in_script = type != nullptr && (type->Has(CommandType::kRunsScript) || type->Is(SessionCommand::kEval));
+    step.in_script = type != nullptr && IsScript(*type);
     replies.push_back(type == nullptr                ? UnknownCommand(command.empty() ? "" : command[0])
                       : !type->Takes(command.size()) ? ArityError(command[0])
                                                      : run(*type, command, context, &step));
@@ -241,6 +259,7 @@ Result<Results> RunStep(const std::vector<Command>& commands, Step step) {
     if (type != nullptr && type->name == kUnchangedCommand && replies.back() != Reply::Ok()) break;
     if (context.reply_bytes_max != 0 && step.reply_bytes > context.reply_bytes_max) std::exchange(replies.back(), {});
   }
+  if (of_script && key->changed()) return Fail(*std::move(of_script));
   replies.resize(commands.size());
   return Results{std::move(replies), std::move(step.unknown), step.reply_bytes, any_at_limit,
                  std::max(step.script_bytes, step.string_bytes)};
@@ -257,12 +276,16 @@ Result<Results> Run(const std::vector<Command>& commands, const ExecContext& con
   return RunStep(commands, {context, &none, keys});
 }
 
-std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands) {
+namespace {
+
+template <class Commands>
+std::optional<FieldsNeeded> FieldsNeededByAll(const Commands& commands) {
   using Needs = CommandType::Needs;
   FieldsNeeded needed;
   for (const Command& command : commands) {
-    const CommandType* type = KeyCommandOf(command);
+    const CommandType* type = command.empty() ? nullptr : FindCommandType(command[0]);
     if (type == nullptr || !type->Takes(command.size())) continue;
+    if (type->of_session()) return std::nullopt;
     // Later commands find none of the stored fields.
     if (type->name == "del" || type->name == "unlink") break;
     if (type->needs == Needs::kNone) continue;
@@ -280,6 +303,33 @@ std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands)
   const auto repeated = std::ranges::unique(needed.names);
   needed.names.erase(repeated.begin(), repeated.end());
   return needed;
+}
+
+}  // namespace
+
+std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands) { return FieldsNeededByAll(commands); }
+
+NeedsOfKeys FieldsNeededOfKeys(const std::vector<Command>& commands) {
+  std::map<std::string_view, std::vector<const Command*>> commands_of;
+  bool has_script = false;
+  for (const Command& command : commands) {
+    const CommandType* type = command.empty() ? nullptr : FindCommandType(command[0]);
+    if (type == nullptr || !type->Takes(command.size())) continue;
+    has_script |= IsScript(*type);
+    const auto keys = KeysOf(*type, command);
+    if (std::holds_alternative<Reply>(keys)) continue;
+    for (const size_t at : std::get<std::vector<size_t>>(keys)) {
+      std::vector<const Command*>& own = commands_of[command[at]];
+      // RENAME and COPY replace their target, or leave it alone.
+      if (type->keys != CommandType::Keys::kFirstTwo || at == 1) own.push_back(&command);
+    }
+  }
+  NeedsOfKeys needs;
+  const auto pointed_to = std::views::transform([](const Command* command) -> const Command& { return *command; });
+  // A script may use each key of its transaction.
+  for (const auto& [name, own] : commands_of)
+    needs[name] = has_script ? std::nullopt : FieldsNeededByAll(own | pointed_to);
+  return needs;
 }
 
 size_t BytesForManyFields(const std::vector<Command>& commands) {

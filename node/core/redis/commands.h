@@ -126,12 +126,18 @@ std::span<const CommandType> CommandTypes();
 // nullptr: clients have no such command here. Those of Redis Cluster exist only `with_cluster`.
 const CommandType* TypeOf(std::string_view name, bool with_cluster = false);
 
+// The same, also for the commands that only the API makes.
+const CommandType* FindCommandType(std::string_view name);
+
 // The command has the right number of words, here and below.
 Rights RightsNeededBy(const CommandType& type, const Command& command);
 // Whether a few bytes of this command can ask for a long reply.
 bool MayReturnValue(const CommandType& type, const Command& command);
 // Where its keys are; or the error reply, if it names them wrongly.
 std::variant<std::vector<size_t>, Reply> KeysOf(const CommandType& type, const Command& command);
+// The commands of one key each that make up a command with Keys::kAll or kPairs. `keys`: see KeysOf.
+std::vector<Command> CommandsForEachKey(const CommandType& type, const Command& command,
+                                        const std::vector<size_t>& keys);
 // The reply to a command of keys from those for each key. The first error stands for all.
 Reply Combine(const CommandType& type, std::vector<Reply> replies);
 
@@ -157,6 +163,8 @@ inline constexpr std::string_view kUnchangedCommand = "watch.unchanged";
 inline constexpr std::string_view kHoldCommand = "rename.hold", kReleaseCommand = "rename.release";
 // RENAME: see KeyState::Mark and RemoveMarked.
 inline constexpr std::string_view kMarkCommand = "rename.mark", kRemoveMarkedCommand = "rename.remove";
+// FLUSHDB: a time in microseconds. Deletes the key unless it was changed after that time.
+inline constexpr std::string_view kDeleteOlderCommand = "flush.older";
 
 struct ExecContext {
   WallMicros now = 0;  // By the wall clock.
@@ -189,7 +197,9 @@ Result<Results> Run(const std::vector<Command>& commands, const ExecContext& con
 // The same for several keys, which the commands name as clients do.
 struct NamedKey {
   KeyState state;
-  const Object* object = nullptr;  // As in ExecContext.
+  const Object* object = nullptr;  // These two are as in ExecContext.
+  SomeFields some = {};
+  size_t draws_used = 0;  // Of `some`.
 };
 using NamedKeys = std::map<Bytes, NamedKey>;
 Result<Results> Run(const std::vector<Command>& commands, const ExecContext& context, NamedKeys* keys);
@@ -198,6 +208,11 @@ bool RunsOnNamedKeys(const CommandType& type, const Command& command);
 
 // nullopt: all.
 std::optional<FieldsNeeded> FieldsNeededBy(const std::vector<Command>& commands);
+// The same for each key that the commands name.
+using NeedsOfKeys = std::map<std::string_view, std::optional<FieldsNeeded>>;
+NeedsOfKeys FieldsNeededOfKeys(const std::vector<Command>& commands);
+// Whether it runs a script.
+bool IsScript(const CommandType& type);
 // The memory that commands of many fields take while they run, beyond the bytes of their words.
 size_t BytesForManyFields(const std::vector<Command>& commands);
 // The memory that so many fields take while they are written, beside their names and values.

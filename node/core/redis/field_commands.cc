@@ -122,6 +122,7 @@ Reply ScanFields(Call& call, Kind kind) {
   Reply found = Reply::Array();
   GlobMatcher matcher(std::get<ScanOptions>(options).pattern);
   for (auto at = fields.lower_bound(page.from); at != fields.end() && (!page.next || at->first < *page.next); ++at) {
+    if (!page.HasPosition(PositionOfField(at->first))) continue;
     const int64_t before = matcher.steps();
     const bool matches = matcher.Matches(at->first);
     call.step.work += static_cast<uint64_t>((matcher.steps() - before) / kStepsOfAWorkUnit);
@@ -135,17 +136,19 @@ Reply ScanFields(Call& call, Kind kind) {
     found.AddBulk(at->first);
     if (kind == Kind::kHash) found.AddBulk(at->second.value);
   }
-  return std::move(Reply::Array().AddBulk(std::to_string(page.next ? CursorOfField(*page.next) : 0)).Add(found));
+  return std::move(Reply::Array().AddBulk(std::to_string(page.cursor())).Add(found));
 }
 
 using Chosen = std::vector<const Fields::value_type*>;
 
-// Of a key that is here in part. No command uses up more new names than it has asked for, so there are enough.
+// Of a key that is here in part. No command uses up more new names than it has asked for, so there are enough,
+// unless parts of the key are lost.
 Chosen ChooseDrawn(Call& call, int64_t count) {
   Chosen chosen;
   std::set<std::string_view> names;
-  while (std::ssize(chosen) < std::abs(count)) {
-    const auto found = call.key.fields().find(call.context.some->drawn.at(call.step.draws_used++));
+  const std::vector<Bytes>& drawn = call.context.some->drawn;
+  while (std::ssize(chosen) < std::abs(count) && call.step.draws_used < drawn.size()) {
+    const auto found = call.key.fields().find(drawn[call.step.draws_used++]);
     if (found != call.key.fields().end() && (count < 0 || names.insert(found->first).second)) chosen.push_back(&*found);
   }
   return chosen;

@@ -1,4 +1,6 @@
 // Commands for keys of any kind.
+#include <utility>
+
 #include "common/base/hash.h"
 #include "common/base/text.h"
 #include "node/core/redis/call.h"
@@ -8,20 +10,6 @@ namespace {
 
 // DUMP and RESTORE: the kind, and the string or the fields. RENAME and COPY move values by it.
 constexpr std::string_view kDumpMark = "dynamo1";
-
-Bytes DumpOf(const KeyState& key) {
-  Bytes content;
-  ByteWriter out(&content);
-  out.Raw(kDumpMark);
-  out.U8(static_cast<uint8_t>(key.kind()));
-  if (key.kind() == Kind::kString) out.String(key.value());
-  for (const auto& [name, field] : key.fields()) {
-    out.String(name);
-    out.String(field.value);
-  }
-  out.U64(Checksum64(content));
-  return content;
-}
 
 constexpr size_t kChecksumBytes = sizeof(uint64_t);
 
@@ -61,6 +49,20 @@ Bytes VersionOfKey(const Call& call) {
 }
 
 }  // namespace
+
+Bytes DumpOf(const KeyState& key) {
+  Bytes content;
+  ByteWriter out(&content);
+  out.Raw(kDumpMark);
+  out.U8(static_cast<uint8_t>(key.kind()));
+  if (key.kind() == Kind::kString) out.String(key.value());
+  for (const auto& [name, field] : key.fields()) {
+    out.String(name);
+    out.String(field.value);
+  }
+  out.U64(Checksum64(content));
+  return content;
+}
 
 Reply Dump(Call& call) { return call.key.exists() ? Reply::Bulk(DumpOf(call.key)) : Reply::Null(); }
 
@@ -107,6 +109,12 @@ Reply Del(Call& call) {
   const bool existed = call.key.exists();
   if (existed || call.key.hides_value()) call.key.Remove();
   return Reply::Flag(existed);
+}
+
+Reply DelOlder(Call& call) {
+  const std::optional<int64_t> time = call.Integer(2);
+  if (!time) return NotAnInteger();
+  return std::cmp_greater(call.key.latest(), *time) ? Reply::Flag(false) : Del(call);
 }
 
 Reply Exists(Call& call) { return Reply::Flag(call.key.exists()); }

@@ -62,7 +62,7 @@ std::string_view TypeOfDatabase(int database) {
   return database >= kFirstConsistentDatabase ? kConsistentBucketType : kBucketType;
 }
 
-bool HasDatabases(std::string_view type) { return type == kBucketType || type == kConsistentBucketType; }
+bool HasDatabases(std::string_view type) { return IsTypeOfRedis(type); }
 
 std::vector<int> DatabasesOf(std::string_view type) {
   std::vector<int> databases(HasDatabases(type) ? kDatabases : 0);

@@ -12,10 +12,11 @@
 #include <vector>
 
 #include "node/core/version/object_key.h"
+#include "node/core/version/ordered_bucket.h"
 
 namespace dynamo::redis {
 
-inline constexpr std::string_view kBucketType = "redis", kConsistentBucketType = "redis-consistent";
+inline constexpr std::string_view kBucketType = kRedisTypeName, kConsistentBucketType = kConsistentRedisTypeName;
 inline constexpr int kDatabases = 16;  // Of each of these types.
 inline constexpr int kFirstConsistentDatabase = 100;
 inline constexpr int kScriptsDatabase = kDatabases;  // Holds the texts of scripts; clients cannot select it.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "node/core/redis/consistent/directory.h"
 #include "node/core/redis/large_key.h"
 #include "node/core/redis/numbers.h"
 
@@ -32,6 +33,10 @@ KeyMetadata AfterRemoval(std::vector<Sum> sums, const Stamp& removal) {
 }  // namespace
 
 KeyState::KeyState(const Object& object, WallMicros now) {
+  if (const std::optional<Directory> directory = DirectoryOf(object)) {
+    *this = KeyState(object, /*some=*/{}, {directory->count(), directory->bytes, {}}, now);
+    return;
+  }
   Merge(ValuesOf(object), now);
   for (const Sibling& sibling : object.siblings) {
     if (!sibling.tombstone) {
@@ -53,6 +58,18 @@ KeyState::KeyState(const Object& head, Fields some, WallMicros now) {
   others_ = SummaryOf(head).value_or(FieldsSummary());
   field_bytes_ = others_.bytes;
   for (const auto& [name, field] : fields()) others_.Remove(name, field.value, field.written);
+}
+
+KeyState::KeyState(const Object& divided, Fields some, const FieldsSummary& others, WallMicros now) {
+  const bool has_fields = !some.empty() || others.count > 0;
+  std::vector<SiblingValue> values(1);
+  values.front() = {MetadataOf(divided.siblings.front()).value_or(KeyMetadata()), has_fields, {}, std::move(some)};
+  Merge(std::move(values), now);
+  hides_value_ = !exists();
+  if (hides_value_) return;
+  others_ = others;
+  CountFieldBytes();
+  field_bytes_ += others.bytes;
 }
 
 void KeyState::Merge(std::vector<SiblingValue> values, WallMicros now) {

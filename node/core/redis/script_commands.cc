@@ -1,5 +1,6 @@
 // Scripts. A script with keys is one command: it runs in the critical section of its keys, and all
-// that it has changed is written together. What a failed script has changed stays, as in Redis.
+// that it has changed is written together. What a script has changed before its own error stays, as in Redis. A script
+// that the node ends changes nothing.
 #include <fmt/format.h>
 
 #include <algorithm>

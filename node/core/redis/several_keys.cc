@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,11 +31,14 @@ Reply RunOnNamedKey(const CommandType& type, const Command& command, ExecContext
   if (step->added_fields >= kAddedFieldsMax)
     return step->PastLimit(fmt::format("ERR the commands write {} elements or more together", kAddedFieldsMax));
   context.object = named->second.object;
+  context.some = &named->second.some;
+  step->draws_used = named->second.draws_used;
   KeyState* const outer = std::exchange(step->key, &named->second.state);
   const uint64_t before = BytesOfValue(*step->key);
   Reply reply = RunOne(type, command, context, step);
   step->bytes_of_keys += std::max(BytesOfValue(*step->key), before) - before + reply.bytes();
   step->key = outer;
+  named->second.draws_used = step->draws_used;
   return reply;
 }
 
@@ -50,15 +52,8 @@ Reply RunForEachKey(const CommandType& type, const Command& command, const std::
   const bool only_new = type.name == "msetnx";
   if (only_new && std::ranges::any_of(keys, exists)) return Reply::Flag(false);
   std::vector<Reply> replies;
-  std::set<std::string_view> further_sets;
-  for (const size_t at : keys) {
-    // A further copy of a set changes no union, intersection or difference.
-    const bool is_further_set = type.needs == CommandType::Needs::kAll && !type.writes() && !replies.empty();
-    if (is_further_set && !further_sets.insert(command[at]).second) continue;
-    Command one{command[0], command[at]};
-    if (type.keys == CommandType::Keys::kPairs) one.push_back(command[at + 1]);
+  for (const Command& one : CommandsForEachKey(type, command, keys))
     replies.push_back(RunOnNamedKey(only_new ? *TypeOf("mset") : type, one, context, step));
-  }
   Reply reply = Combine(type, std::move(replies));
   return only_new && !reply.is_error() ? Reply::Flag(true) : std::move(reply);
 }

@@ -15,6 +15,10 @@ namespace dynamo::redis {
 // A cursor that no field has begins with the first one: a scan may repeat fields, but skips none.
 inline uint64_t CursorOfField(std::string_view name) { return (HashOf(name).low >> 12) + 1; }
 
+// Orders the fields of a divided key (consistent/directory.h).
+inline constexpr uint32_t kFieldPositions = 1u << 24;
+inline uint32_t PositionOfField(std::string_view name) { return static_cast<uint32_t>(HashOf(name).high >> 40); }
+
 struct FieldsNeeded {
   // Neighbours in the order of names.
   struct Page {
@@ -30,10 +34,15 @@ struct FieldsNeeded {
 };
 
 struct SomeFields {
-  // All fields from one name on and before another one.
+  // All fields from one name on and before another one. A divided key bounds their positions instead.
   struct Page {
-    Bytes from;
-    std::optional<Bytes> next;  // nullopt: there are no further ones.
+    Bytes from = {};
+    std::optional<Bytes> next = {};  // nullopt: there are no further ones.
+    uint32_t first_position = 0, end_position = kFieldPositions;
+
+    bool HasPosition(uint32_t position) const { return position >= first_position && position < end_position; }
+    // Of the next page; 0: there is none.
+    uint64_t cursor() const { return next ? CursorOfField(*next) : end_position % kFieldPositions; }
   };
 
   Fields fields;

@@ -36,7 +36,8 @@ enum class BucketKind : char {
   kStatuses = 'x',
   kPrepared = 'p',
   kOutbox = 'o',
-  kGraves = 'd'
+  kGraves = 'd',
+  kPartsOfRedisKeys = kBucketOfPartsKind
 };
 BucketKind KindOf(std::string_view bucket);
 // Of a bucket of items, of an index, or of a replica.

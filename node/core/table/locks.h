@@ -18,16 +18,18 @@ struct TransactionId {
 
 struct Lock {
   TransactionId transaction;
-  uint64_t table = 0, item = 0;           // The table's id, and LockedItem.
-  uint32_t prefix = 0;                    // Of the item's key.
-  Revision fence = 0;                     // At which the write was prepared.
-  bool shared = false;                    // The transaction leaves the item as it is.
-  std::optional<Stamp> stamp = {};        // Of the preparation. That of the transaction is not lower.
-  std::optional<ReplicaId> replica = {};  // Of a global table.
+  uint64_t table = 0, item = 0;              // The table's id, and LockedItem.
+  uint32_t prefix = 0;                       // Of the item's key.
+  Revision fence = 0;                        // At which the write was prepared.
+  bool shared = false;                       // The transaction leaves the item as it is.
+  std::optional<Stamp> stamp = {};           // Of the preparation. That of the transaction is not lower.
+  std::optional<ReplicaId> replica = {};     // Of a global table.
+  Bytes keys = {};                           // A lock of Redis holds these instead of an item; see LockedKeys.
+  std::optional<uint64_t> patience_us = {};  // A large transaction may take so much longer.
 
   static auto Fields(auto& self) {
     return std::tie(self.transaction, self.table, self.item, self.prefix, self.fence, self.shared, self.stamp,
-                    self.replica);
+                    self.replica, self.keys, self.patience_us);
   }
 };
 

@@ -8,6 +8,7 @@
 #include "node/core/table/expression/document.h"
 #include "node/core/table/expression/evaluate.h"
 #include "node/core/table/item/codec.h"
+#include "node/core/table/locked_keys.h"
 #include "node/core/table/replication.h"
 #include "node/core/table/seals.h"
 #include "node/core/table/tasks.h"
@@ -341,10 +342,15 @@ class ProcedureRun {
       if (view_->names().back() != layout_.RecordOf(*lock->replica, partition())) return Finished{lock->replica};
       if (Status read = replica_.emplace(view_, surroundings_).Read(*lock->replica); !read) return Fail(read.error());
     }
+    const bool is_of_item = lock->keys.empty();
+    if (finish.applies && !is_of_item && !lock->shared) {
+      if (Status stored = StorePrepared(ValueAt(1), view_); !stored) return Fail(std::move(stored.error()));
+    }
     std::erase_if(fence_.locks, is_finished);
+    view_->WakeOthers();
     const Stamp stamp = finish.stamp.value_or(0);
     view_->RaiseClock(stamp);  // Rule R3.
-    if (finish.applies && !ValueAt(1).empty()) {
+    if (finish.applies && is_of_item && !ValueAt(1).empty()) {
       ItemChange change;
       if (!ReadAt(1, &change) || change.replicated.has_value() != replica_.has_value()) return Fail(MalformedRecord());
       if (change.replicated) change.replicated->time = std::max(change.replicated->time, finish.time.value_or(0));

@@ -103,6 +103,11 @@ Status PrepareType(Topology& next, const std::string& name) {
   const BucketType* const type = next.FindType(name);
   if (type == nullptr) return Fail(Errc::kNotFound, fmt::format("there is no bucket type '{}': create it first", name));
   if (type->consistent() == (name == kTablesType)) return {};
+  if (name == kRedisTypeName) {
+    return Fail(Errc::kInvalidArgument,
+                "bucket type redis cannot be shared: consistent types stay within one site; for sites, run dynamoctl "
+                "type create redis --policy siblings before the first Redis command");
+  }
   return Fail(Errc::kInvalidArgument,
               fmt::format("bucket type {} cannot be shared: {}", name,
                           type->consistent() ? "consistent types stay within one site"

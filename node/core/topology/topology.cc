@@ -119,7 +119,8 @@ bool Topology::NeedsFormat9() const {
 
 bool Topology::NeedsFormat10() const {
   const auto is_stated = [](const auto& entry) {
-    return entry.second.n_wanted != ImpliedWantedN(entry.first, entry.second) || entry.second.may_return;
+    const auto& [name, type] = entry;
+    return type.n_wanted != ImpliedWantedN(name, type) || type.may_return || type.has_transactions;
   };
   return std::ranges::any_of(types, is_stated) || sites.HasRefusals();
 }

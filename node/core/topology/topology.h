@@ -47,6 +47,8 @@ struct BucketType {
   uint32_t n_wanted = 0;
   // The type is deleted, but returns if a member turns out to have a key of it.
   bool may_return = false;
+  // Of a consistent type of Redis: its keys may be locked, or divided into parts. Release 0.3.0 would overlook both.
+  bool has_transactions = false;
 
   bool deleted() const { return deleted_at != 0; }
   bool consistent() const { return policy == ConflictPolicy::kConsistent; }

@@ -21,6 +21,8 @@ constexpr uint8_t kWithSites = 8;
 constexpr uint8_t kWithLives = 9;
 constexpr uint8_t kWithWantedN = 10;
 constexpr size_t kHeaderBytes = 1 + 8;
+// The flags of a type.
+constexpr uint8_t kMayReturn = 1, kHasTransactions = 2;
 
 void WriteMap(ByteWriter& out, const Topology& topology, const TokenMap& map) {
   out.Varint(map.partitions());
@@ -148,7 +150,7 @@ void WriteLivesOfTypes(ByteWriter& out, const Topology& topology) {
 void WriteWantedNsAndRefusals(ByteWriter& out, const Topology& topology) {
   for (const auto& [name, type] : topology.types) {
     out.Varint(type.n_wanted);
-    out.U8(type.may_return ? 1 : 0);
+    out.U8((type.may_return ? kMayReturn : 0) | (type.has_transactions ? kHasTransactions : 0));
   }
   topology.sites.EncodeRefusalsTo(out);
 }
@@ -327,9 +329,10 @@ void ReadLivesOfTypes(ByteReader& in, Topology* topology) {
 void ReadWantedNsAndRefusals(ByteReader& in, Topology* topology) {
   for (auto& [name, type] : topology->types) {
     type.n_wanted = ReadVarint32(in, 0);
-    const uint8_t may_return = in.U8();
-    if (may_return > (type.deleted() ? 1 : 0)) in.Invalidate();
-    type.may_return = may_return == 1;
+    const uint8_t flags = in.U8();
+    type.may_return = (flags & kMayReturn) != 0;
+    type.has_transactions = (flags & kHasTransactions) != 0;
+    if (flags > (kMayReturn | kHasTransactions) || (type.may_return && !type.deleted())) in.Invalidate();
   }
   topology->sites.DecodeRefusalsFrom(in);
 }

@@ -147,7 +147,9 @@ Result<Applied> Apply(Topology& next, const CreateBucketType& wanted) {
   const bool was_deleted = there != next.types.end() && there->second.deleted();
   if (there != next.types.end() && !was_deleted) {
     if (Status same = CheckSame(wanted.name, there->second, wanted.type); !same) return Fail(std::move(same.error()));
-    return Applied::kUnchanged;
+    if (!wanted.type.has_transactions || there->second.has_transactions) return Applied::kUnchanged;
+    there->second.has_transactions = true;
+    return Applied::kChanged;
   }
   if (!was_deleted && next.types.size() >= kTypesMax) {
     return Fail(

@@ -15,7 +15,7 @@ namespace dynamo {
 
 // The name has 1 to 64 letters, digits, '-' or '_'. N is at most the number of partitions. The policy of a type with a
 // datatype is kSiblings, since only versions that are kept can be merged. A consistent type gets as much of its N as
-// the members allow, and the rest as members join.
+// the members allow, and the rest as members join. For a type that exists, the change can only add `has_transactions`.
 struct CreateBucketType {
   std::string name;
   BucketType type;

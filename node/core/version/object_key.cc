@@ -45,7 +45,8 @@ Hash128 PositionOfName(std::string_view name, uint64_t ring_seed) {
   const Hash128 position = HashOf(name, ring_seed);
   ByteReader in(name);
   const std::string_view type = in.String(), bucket = in.String();
-  if (const int bits = PartitionBitsOf(bucket); bits != 0 && type == kTablesType) {
+  if (IsOrdered(type, bucket)) {
+    const int bits = PartitionBitsOf(bucket);
     const uint64_t partition = PartitionIn(bucket, in.Raw(in.remaining()));
     return {partition << (64 - bits) | position.high >> bits, position.low};
   }

@@ -1,4 +1,5 @@
-// Ordered buckets, which hold the data of tables. The first two bytes of a key, its *prefix*, choose its partition, so
+// Ordered buckets, which hold the data of tables, and the parts and locks of consistent Redis keys.
+// The first two bytes of a key, its *prefix*, choose its partition, so
 // that a range of keys can be read from one partition. The hash of the key chooses the position within the partition,
 // so that keys with one prefix spread over all leaves of the Merkle tree.
 #pragma once
@@ -11,11 +12,15 @@
 
 namespace dynamo {
 
-// The only bucket type that has ordered buckets.
+// Only these bucket types have ordered buckets.
 inline constexpr char kTablesType[] = "tables";
+inline constexpr std::string_view kRedisTypeName = "redis", kConsistentRedisTypeName = "redis-consistent";
+inline bool IsTypeOfRedis(std::string_view type) { return type == kRedisTypeName || type == kConsistentRedisTypeName; }
 
 // Begins the name of an ordered bucket. The next byte is the binary logarithm of the number of partitions.
 inline constexpr std::string_view kOrderedMark{"\1\0\xff", 3};
+// Follows that byte in the buckets that have the parts of Redis keys.
+inline constexpr char kBucketOfPartsKind = 'h';
 inline constexpr int kPrefixBits = 16;
 inline constexpr uint32_t kPrefixes = 1u << kPrefixBits;
 
@@ -26,7 +31,10 @@ inline int PartitionBitsOf(std::string_view bucket) {
   return bits <= kPrefixBits ? bits : 0;
 }
 
-inline bool IsOrdered(const ObjectKey& key) { return PartitionBitsOf(key.bucket) != 0 && key.type == kTablesType; }
+inline bool IsOrdered(std::string_view type, std::string_view bucket) {
+  return PartitionBitsOf(bucket) != 0 && (type == kTablesType || IsTypeOfRedis(type));
+}
+inline bool IsOrdered(const ObjectKey& key) { return IsOrdered(key.type, key.bucket); }
 
 // `partitions`: a power of two.
 inline Bytes OrderedBucket(uint32_t partitions, std::string_view name) {
@@ -43,6 +51,8 @@ inline uint32_t PrefixOfKey(std::string_view key) {
 inline Bytes KeyOfPrefix(uint32_t prefix) {
   return prefix == kPrefixes ? Bytes() : Bytes{static_cast<char>(prefix >> 8), static_cast<char>(prefix)};
 }
+
+inline uint32_t PartitionOfPrefix(uint32_t prefix, uint32_t partitions) { return prefix * partitions / kPrefixes; }
 
 inline uint32_t PartitionIn(std::string_view bucket, std::string_view key) {
   return PrefixOfKey(key) >> (kPrefixBits - PartitionBitsOf(bucket));

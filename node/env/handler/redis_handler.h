@@ -25,8 +25,13 @@ struct CommandsRequest {
   redis::Rights denied = 0;  // To the commands of scripts.
   // The commands change nothing, and have no replies, if these would have more bytes together. 0: no limit.
   size_t reply_bytes_max = 0;
-  // Only with consistent keys: the commands name their keys, which are these objects in the bucket and slot of `key`.
+  // Only with consistent keys: the commands name their keys, which are these objects in the bucket of `key`. Without
+  // RedisHandler::HasTransactions they share a slot. With it, SELECT among the commands leads to other databases.
   std::vector<Bytes> named_keys = {};
+  // kGivesWay: the commands fail with kOverloaded rather than wait for a lock while they hold others.
+  enum class OnConflict : uint8_t { kWaits, kGivesWay };
+  OnConflict on_conflict = OnConflict::kWaits;
+  uint64_t seed = 0;  // Set by the service: chooses the random fields of a consistent key.
 };
 
 struct CommandsReply {
@@ -52,6 +57,12 @@ class RedisHandler {
   virtual Async<Result<CommandsReply>> Execute(CommandsRequest request) = 0;
   // Whether this node knows a consistent bucket type of that name. The leader of a key then runs all commands.
   virtual bool IsConsistent(std::string_view type) const = 0;
+  // Whether commands can be atomic over all keys of a consistent type. They are not while a member runs release 0.3.0.
+  virtual bool HasTransactions(std::string_view type) const = 0;
+  // Whether this node knows a bucket type of that name.
+  virtual bool HasType(std::string_view type) const = 0;
+  // Creates one of the two types of databases as a consistent type, unless it exists. kUnavailable: that has failed.
+  virtual Async<Status> CreateType(std::string type) = 0;
   // The time by which commands judge expiry: the wall clock, or that of the other members if this node's is wrong.
   virtual WallMicros CorrectedWallTime() const = 0;
   // The error that all commands of keys get, if this node was removed from its cluster.

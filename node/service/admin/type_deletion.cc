@@ -26,15 +26,21 @@ Async<Status> CheckHasNoKey(Shard* shard, peer::TypeCheck check) {
   if (!here.hints.empty()) co_return Fail(Errc::kUnavailable, "it has hints to deliver");
   Bytes of_type = here.key_index.prefix();
   ByteWriter(&of_type).String(check.type());
-  const auto names = co_await here.env.storage->Scan(ColumnFamily::kNames, of_type, EndOfPrefix(of_type), 1, 1);
-  if (!names) co_return Fail(names.error());
-  if (names->empty()) co_return Status{};
-  if (check.type() == kTablesType && HasTables(here.topology()))
-    co_return Fail(Errc::kConflict, "it has the catalog of tables");
-  ByteReader name(std::string_view(names->front().key).substr(of_type.size()));
-  const Bytes bucket(name.String());
-  const ObjectKey key{check.type(), bucket, Bytes(name.Raw(name.remaining()))};
-  co_return Fail(Errc::kConflict, kHasKey + ToString(key));
+  for (Bytes begin = of_type;;) {
+    const auto names = co_await here.env.storage->Scan(ColumnFamily::kNames, begin, EndOfPrefix(of_type), 1, 1);
+    if (!names) co_return Fail(names.error());
+    if (names->empty()) co_return Status{};
+    if (check.type() == kTablesType && HasTables(here.topology()))
+      co_return Fail(Errc::kConflict, "it has the catalog of tables");
+    const std::string_view entry = names->front().key;
+    ByteReader name(entry.substr(of_type.size()));
+    const Bytes bucket(name.String());
+    // What transactions of Redis have left is no key.
+    begin = EndOfPrefix(Bytes(entry.substr(0, entry.size() - name.remaining())));
+    if (IsTypeOfRedis(check.type()) && IsOrdered(check.type(), bucket)) continue;
+    const ObjectKey key{check.type(), bucket, Bytes(name.Raw(name.remaining()))};
+    co_return Fail(Errc::kConflict, kHasKey + ToString(key));
+  }
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "node/core/values/encoded_value.h"
 #include "node/service/antientropy/intact_owner.h"
 #include "node/service/base/range_scan.h"
+#include "node/service/records/divided_keys.h"
 #include "node/service/records/key_properties.h"
 
 namespace dynamo {
@@ -172,6 +173,15 @@ Async<Status> RangeBackup::Add(KeyValue stored) {
   if (!header) co_return OnUnreadable(stored.key);
   const Hash128 position = PositionOfStorageKey(stored.key);
   if (!header->has_value) co_return Status{};
+  if (snapshot_ != nullptr && IsDivided(*key, stored.value)) {
+    const Topology& topology = shard_->topology();
+    Result<Bytes> whole =
+        co_await ReadDivided(snapshot_.get(), *key, std::move(stored.value), topology.partitions, topology.ring_seed);
+    if (!whole && whole.error().code == Errc::kCorrupt) co_return OnUnreadable(stored.key);
+    if (!whole) co_return Fail(std::move(whole.error()));
+    stored.value = *std::move(whole);
+    bytes_read_ += stored.value.size();
+  }
   if (Status chosen = co_await ChoosePart(position); !chosen) co_return chosen;
   ++objects_of_part_;
   if (writer_->Reuse(position, DigestOf(stored.value))) co_return Status{};

@@ -42,6 +42,14 @@ Procedure GroupContext::ProcedureOf(const peer::GroupCall& call) const {
   };
 }
 
+std::vector<KeyName> GroupContext::MissingKeysOf(const peer::GroupCall& call, const Objects& objects) const {
+  const auto further = env->further_keys.find(static_cast<ProcedureId>(call.procedure()));
+  if (further == env->further_keys.end()) return {};
+  std::vector<KeyName> names = further->second(id, call, objects);
+  std::erase_if(names, [&objects](const KeyName& name) { return objects.contains(name); });
+  return names;
+}
+
 Error GroupContext::NoMajority() const {
   return {Errc::kUnavailable,
           fmt::format("no majority of the owners of partition {} answers, which the consistent bucket type {} needs",

@@ -46,6 +46,11 @@ using TypedProcedure = std::function<Reply(const std::string& type, std::string_
 // Returns the reply to a read of one key if the size of the stored object is enough for it. The size may be outdated.
 using ReplyBySize = std::optional<Bytes> (*)(std::string_view arguments, size_t bytes);
 
+// The keys that a call needs beyond those that it names, as the stored objects of those tell. The leader reads them,
+// too. An earlier call of the same step may change what is needed, so the procedure checks that with View::Find.
+using FurtherKeys =
+    std::function<std::vector<KeyName>(const GroupId& group, const peer::GroupCall& call, const Objects& objects)>;
+
 // Gets the writes of each step that a leader of the shard has decided, in their order, except the opening of a term.
 using StepListener = std::function<void(const GroupId& group, std::string_view writes)>;
 
@@ -60,6 +65,7 @@ struct GroupEnv {
 
   std::map<ProcedureId, TypedProcedure> procedures = {};
   std::map<ProcedureId, ReplyBySize> replies_by_size = {};
+  std::map<ProcedureId, FurtherKeys> further_keys = {};
   std::optional<PreferenceLists> future = {};  // The owners after the change in progress.
   bool stopping = false;                       // This node begins no more terms.
   ObjectList no_objects = std::make_shared<const Bytes>();
@@ -102,6 +108,8 @@ class GroupContext {
   Result<KeyPtr> Place(const KeyName& name) const;
   // Valid as long as `call` is. An unknown procedure fails with kUnsupported.
   Procedure ProcedureOf(const peer::GroupCall& call) const;
+  // Those of its FurtherKeys that `objects` lacks.
+  std::vector<KeyName> MissingKeysOf(const peer::GroupCall& call, const Objects& objects) const;
   // kUnavailable.
   Error NoMajority() const;
 

@@ -28,7 +28,7 @@ inline constexpr TimePoint kNoDeadline = TimePoint::max();
 
 struct Call {
   GroupId group;
-  std::vector<KeyName> keys;  // All that the procedure reads, besides its range.
+  std::vector<KeyName> keys;  // All that the procedure reads, besides its range and its FurtherKeys.
   ProcedureId procedure = ProcedureId::kNothing;
   Bytes arguments = {};
   // A CHANGE takes effect at most once. A READ is linearizable. A STALE_READ shows decided values, but perhaps old
@@ -47,13 +47,14 @@ inline Call Until(TimePoint deadline, Call call) {
   return call;
 }
 
-// All functions but the first three need a topology.
+// All functions but the first four need a topology.
 class Groups {
  public:
   // Both outlive it.
   Groups(LocalShard* shard, AntiEntropy* anti_entropy);
   ~Groups();
   void AddProcedure(ProcedureId id, TypedProcedure procedure, ReplyBySize by_size = nullptr);
+  void AddFurtherKeys(ProcedureId id, FurtherKeys further) { env_.further_keys[id] = std::move(further); }
   void OnStepDecided(StepListener listener) { env_.on_step_decided = std::move(listener); }
 
   // Precedes all requests. May be called again after a failure.

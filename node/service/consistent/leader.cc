@@ -49,7 +49,7 @@ void Leader::Submit(WaitingCall call) {
   const WaitingCall* const oldest = waiting_.FirstOf(tenant);
   const bool is_stuck =
       oldest != nullptr && oldest->deadline <= call.arrived && call.call.ByteSizeLong() > ValueRoom::kUncountedBytes;
-  if (is_stuck || queue_.size() + waiting_.size() >= shard_->config->key_waiters_max) {
+  if (is_stuck || queue_.size() + waiting_.size() + aside_.size() >= shard_->config->key_waiters_max) {
     shard_->metrics->shed.Add();
     const std::optional<WaitingCall> other = is_stuck ? std::nullopt : waiting_.ShedFor(tenant);
     (other ? *other : call).answer(Fail(Errc::kOverloaded, "overload: too many requests wait for the key's partition"));
@@ -100,6 +100,7 @@ void Leader::End(const Error& why) {
     notices_->OnResigned(group_);
   }
   const Error refusal{why.code == Errc::kReadOnly ? Errc::kReadOnly : Errc::kUnavailable, why.message};
+  TakeBack();
   while (Stage()) {
   }
   for (const WaitingCall& waiting : std::exchange(queue_, {})) waiting.answer(Fail(refusal));
@@ -223,7 +224,7 @@ Async<Status> Leader::ServeSome() {
   DYNAMO_CHECK(term_ && term_->ballot().node == shard_->self);  // Rule 5: no call runs before the opening is decided.
   StepBuilder step(std::move(loaded.objects),
                    {term_->last_version(), shard_->CorrectedWallTime(), SpaceOfMajority(), group_->id.partition,
-                    term_->decided().head.tally, shard_->MedianWallTime()});
+                    term_->decided().head.tally, shard_->MedianWallTime(), shard_->topology().partitions});
   const TimePoint began = shard_->Now();
   std::vector<Answer> results = RunCalls(*count, loaded.pages, &step);
   group_->env->OnCallsRan(began);
@@ -240,7 +241,13 @@ Async<Status> Leader::ServeSome() {
   std::vector<std::tuple<OnAnswer, TimePoint, peer::GroupAnswer>> answers;
   using enum StepBuilder::Receipts;
   StepBuilder::Receipts receipts = kCarried;
+  bool wakes_others = false;
   for (Answer& result : results) {
+    wakes_others |= queue_.front().turn.wakes_others;
+    if (queue_.front().turn.waits) {
+      PutAside(Take(0));
+      continue;
+    }
     // Its sender may be clearing a stored receipt.
     if (IsEmptyChange(queue_.front().call)) receipts = kStored;
     const bool is_final = queue_.front().call.mode() == peer::GroupCall::LEADER_READ && !step.has_changes() &&
@@ -254,6 +261,7 @@ Async<Status> Leader::ServeSome() {
     ran.answer(std::move(result));
   }
   Unstage();
+  if (wakes_others) TakeBack();
   if (answers.empty()) co_return Status{};
 
   Bytes writes = step.Writes(receipts, &carried_);
@@ -288,20 +296,41 @@ void Leader::Unstage() {
   }
 }
 
+void Leader::PutAside(WaitingCall call) {
+  aside_.push_back(std::move(call));
+  if (!taking_back_.running()) taking_back_.Wake(kAsideFor);
+}
+
+void Leader::TakeBack() {
+  std::ranges::sort(aside_, {}, &WaitingCall::deadline);
+  for (; !aside_.empty(); aside_.pop_back()) {
+    const Tenant tenant = aside_.back().tenant();
+    const int64_t cost = CostOf(aside_.back());
+    waiting_.PutBack(tenant, std::move(aside_.back()), cost);
+  }
+}
+
+Async<Result<Duration>> Leader::TakeBackLate() {
+  TakeBack();
+  if (HasCalls()) Start();
+  co_return Job::kUntilWoken;
+}
+
 std::vector<Answer> Leader::RunCalls(size_t count, const std::map<size_t, Page>& pages, StepBuilder* step) {
   std::vector<Answer> answers;
   const TimePoint turn_ends = shard_->Now() + kTurnOfAStep;
   for (size_t bytes = 0; answers.size() < count && step->bytes() + bytes < kStepBytes;) {
     const TimePoint began = shard_->Now();
     if (!answers.empty() && began >= turn_ends) break;
-    const WaitingCall& waiting = queue_[answers.size()];
+    WaitingCall& waiting = queue_[answers.size()];
+    waiting.turn = {.may_wait = began < waiting.arrived + kAsideFor && began + 2 * kAsideFor < waiting.deadline};
     if (Status wanted = CheckStillWanted(waiting); !wanted) {
       answers.emplace_back(Fail(std::move(wanted.error())));
       continue;
     }
     if (waiting.before_run) waiting.before_run();
     peer::GroupAnswer answer =
-        RunCall(waiting.call, waiting.call.has_range() ? &pages.at(answers.size()) : nullptr, step);
+        RunCall(waiting.call, waiting.call.has_range() ? &pages.at(answers.size()) : nullptr, &waiting.turn, step);
     SetTerm(term_->ballot(), answer.mutable_term());
     bytes += answer.reply().size();
     // A longer time may be that of a paused thread, and ends the step anyway.
@@ -323,11 +352,11 @@ Status Leader::CheckStillWanted(const WaitingCall& waiting) const {
   return Fail(Errc::kWrongCluster, "the node that has sent the request is not a member of the cluster");
 }
 
-peer::GroupAnswer Leader::RunCall(const peer::GroupCall& call, const Page* page, StepBuilder* step) const {
+peer::GroupAnswer Leader::RunCall(const peer::GroupCall& call, const Page* page, Turn* turn, StepBuilder* step) const {
   if (call.mode() != peer::GroupCall::CHANGE)
-    return AnswerWith(step->Read(KeysOf(call), group_->ProcedureOf(call), page));
+    return AnswerWith(step->Read(KeysOf(call), group_->ProcedureOf(call), page, turn));
   std::optional<Reply> reply =
-      step->Change(ChangeIdOf(call), ReceiptOf(call), KeysOf(call), group_->ProcedureOf(call), page);
+      step->Change(ChangeIdOf(call), ReceiptOf(call), KeysOf(call), group_->ProcedureOf(call), page, turn);
   return reply ? AnswerWith(*std::move(reply)) : AnswerWith(peer::GroupAnswer::REFUSED);
 }
 
@@ -375,6 +404,8 @@ Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
     const Tenant tenant = shard_->env.scope->trace().tenant = queue_[count].tenant();
     const size_t bytes_before = loaded->bytes;
     Status read = co_await LoadObjects(group_, std::move(names), loaded);
+    if (read) names = group_->MissingKeysOf(queue_[count].call, loaded->objects);
+    if (read && !names.empty()) read = co_await LoadObjects(group_, std::move(names), loaded);
     if (read && queue_[count].call.has_range()) read = co_await LoadRange(count, loaded);
     waiting_.Charge(tenant, static_cast<int64_t>(loaded->bytes - bytes_before));
     if (read) {

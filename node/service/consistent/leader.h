@@ -3,6 +3,7 @@
 // Each call gets one answer: its reply, kTimeout if its step may still be decided, or another error if it has not run.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <map>
@@ -30,6 +31,7 @@ struct WaitingCall {
   std::function<void()> before_run = nullptr;  // Called while the store has all decided steps, and no later one.
 
   TimePoint arrived = {};  // At the leader.
+  Turn turn = {};          // Of its last run.
 
   Tenant tenant() const { return Tenant{call.tenant()}; }
 };
@@ -56,6 +58,8 @@ class Leader {
 
  private:
   static constexpr size_t kStepCallsMax = 256, kStepBytes = 1u << 20;
+  // A call that waits for another one is put aside for at most twice this time, so that its sender hears in time.
+  static constexpr Duration kAsideFor = std::chrono::milliseconds(100);
 
   Async<> Run();
   void End(const Error& why);
@@ -72,6 +76,10 @@ class Leader {
   bool Stage();
   // Lets the calls of the queue wait for their turns again, except one that waits for room.
   void Unstage();
+  void PutAside(WaitingCall call);
+  // The calls that were put aside get the next turns, the oldest request first.
+  void TakeBack();
+  Async<Result<Duration>> TakeBackLate();
   bool HasCalls() const { return !queue_.empty() || !waiting_.empty(); }
   // Runs at most `count` of the first calls, and leaves them in the queue. Those with an error have not run.
   std::vector<Answer> RunCalls(size_t count, const std::map<size_t, Page>& pages, StepBuilder* step);
@@ -87,7 +95,7 @@ class Leader {
   Async<Result<std::optional<Bytes>>> FetchRange(Range range);
   Async<Result<Duration>> CatchUp();
   Status CheckStillWanted(const WaitingCall& waiting) const;
-  peer::GroupAnswer RunCall(const peer::GroupCall& call, const Page* page, StepBuilder* step) const;
+  peer::GroupAnswer RunCall(const peer::GroupCall& call, const Page* page, Turn* turn, StepBuilder* step) const;
   KeyName ReceiptOf(const peer::GroupCall& call) const;
   bool MajorityHasSpace();
   Space SpaceOfMajority();
@@ -107,6 +115,8 @@ class Leader {
   CatchUps* catch_ups_;
   FairQueue<WaitingCall> waiting_;  // A cost is in bytes.
   std::deque<WaitingCall> queue_;   // The calls that may get into the next step, in their order.
+  std::vector<WaitingCall> aside_;  // The calls whose procedures wait (View::Wait).
+  Job taking_back_{shard_->env, [this] { return TakeBackLate(); }};
   std::optional<Term> term_;
   CarriedReceipts carried_;  // By the last step of the term.
   bool busy_ = false, resigning_ = false;

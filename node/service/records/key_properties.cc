@@ -56,6 +56,7 @@ Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool b
 }
 
 Status CheckOpenToClients(const ShardContext& shard, const ObjectKey& key) {
+  if (IsOrdered(key) && key.type != kTablesType) return Fail(Errc::kInvalidArgument, "the bucket's name is reserved");
   if (key.type != kTablesType || (!HasTables(shard.topology()) && !IsOrdered(key))) return {};
   return Fail(Errc::kInvalidArgument, "the bucket type tables holds the tables of the DynamoDB API; use that API");
 }
@@ -66,6 +67,7 @@ bool IsBackedUp(const ObjectKey& key) {
 }
 
 bool IsReadWithNeighbours(const ObjectKey& key) {
+  if (table::KindOf(key.bucket) == table::BucketKind::kPartsOfRedisKeys) return false;
   return !IsReadOnce(key) && !table::IsWholeCollection(key.bucket, key.key);
 }
 

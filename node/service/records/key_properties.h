@@ -24,7 +24,8 @@ bool WritesReachAnOwner(const ShardContext& shard, const std::string& type, cons
 bool AllowMultOf(const BucketType& type);
 // kInvalidArgument: the values of the bucket do not allow this change of allow_mult.
 Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool before, std::optional<bool> after);
-// kInvalidArgument: the key belongs to the tables, which only their own API may read and write.
+// kInvalidArgument: the key belongs to the tables, which only their own API may read and write, or is a part or a lock
+// of Redis keys.
 Status CheckOpenToClients(const ShardContext& shard, const ObjectKey& key);
 // Of tables a backup has only the definitions and the items. A restore builds the rest again.
 bool IsBackedUp(const ObjectKey& key);

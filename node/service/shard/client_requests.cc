@@ -90,7 +90,21 @@ Async<Result<UpdateReply>> ClientRequests::Update(UpdateRequest request) {
 }
 
 Async<Result<CommandsReply>> ClientRequests::Execute(CommandsRequest request) {
+  if (!request.named_keys.empty() && !request.options.timeout)
+    request.options.timeout = shard_->context().config->request_timeout + ExtraTimeFor(request);
   return Dispatch<Result<CommandsReply>>(std::move(request));
+}
+
+bool ClientRequests::HasTransactions(std::string_view type) const {
+  return shard_->values().databases().MayHaveTransactions(type);
+}
+
+bool ClientRequests::HasType(std::string_view type) const {
+  return shard_->context().has_topology() && shard_->context().HasType(std::string(type));
+}
+
+Async<Status> ClientRequests::CreateType(std::string type) {
+  return shard_->values().databases().Create(std::move(type));
 }
 
 WallMicros ClientRequests::CorrectedWallTime() const { return shard_->context().CorrectedWallTime(); }
@@ -106,12 +120,17 @@ Async<Result<NamePage>> ClientRequests::List(ListRequest request) {
   if (Status serving = shard_->context().CheckServing(); !serving) co_return Fail(std::move(serving.error()));
   const ObjectKey type{request.type, {}, {}};
   if (type.type == kTablesType) co_await shard_->context().FetchTopologyIfTypeUnknown(type);
-  if (Status open = CheckOpenToClients(shard_->context(), type); !open) co_return Fail(std::move(open.error()));
+  if (Status open = CheckOpenToClients(shard_->context(), {request.type, request.bucket, {}}); !open)
+    co_return Fail(std::move(open.error()));
   if (Status current = shard_->context().sites().CheckReadable(type.type); !current)
     co_return Fail(std::move(current.error()));
   const Result<TimePoint> deadline = DeadlineOf(request.timeout);
   if (!deadline) co_return Fail(deadline.error());
-  co_return co_await shard_->listings().List(std::move(request), *deadline);
+  const bool lists_buckets = request.bucket.empty();
+  Result<NamePage> page = co_await shard_->listings().List(std::move(request), *deadline);
+  if (page && lists_buckets)
+    std::erase_if(page->names, [&type](const std::string& bucket) { return IsOrdered(type.type, bucket); });
+  co_return page;
 }
 
 Async<Result<BucketProperties>> ClientRequests::GetProperties(std::string type, std::string bucket) {

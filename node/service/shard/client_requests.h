@@ -29,6 +29,9 @@ class ClientRequests : public RequestHandler, public CrdtHandler, public RedisHa
   Async<Result<UpdateReply>> Update(UpdateRequest request) override;
   Async<Result<CommandsReply>> Execute(CommandsRequest request) override;
   bool IsConsistent(std::string_view type) const override { return shard_->groups().Has(type); }
+  bool HasTransactions(std::string_view type) const override;
+  bool HasType(std::string_view type) const override;
+  Async<Status> CreateType(std::string type) override;
   WallMicros CorrectedWallTime() const override;
   Status CheckNotRemoved() const override;
   LongSteps& long_steps() override;

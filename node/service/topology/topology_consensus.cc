@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/version/ordered_bucket.h"
 #include "node/env/async/awaited.h"
 #include "node/protocol/messages.h"
 #include "node/protocol/protocol_versions.h"
@@ -57,11 +58,14 @@ Async<Result<uint64_t>> TopologyConsensus::Change(TopologyChange change) {
   if (Status can = CheckCanPropose(); !can) co_return Fail(std::move(can.error()));
   ++changes_in_flight_;
   const uint64_t at_ms = env_.clock->WallNow() / 1000;
+  const bool may_use_format_10 =
+      topology()->NeedsFormat10() || CheckMembersSupport(*membership_->view(), kRelease040Version, "").has_value();
   if (auto* accepted = std::get_if<AcceptLoss>(&change.what)) {
     accepted->loss.at_ms = at_ms;
-    accepted->may_mark_replicas =
-        topology()->NeedsFormat10() || CheckMembersSupport(*membership_->view(), kRelease040Version, "").has_value();
+    accepted->may_mark_replicas = may_use_format_10;
   }
+  if (auto* created = std::get_if<CreateBucketType>(&change.what))
+    created->type.has_transactions |= may_use_format_10 && created->type.consistent() && IsTypeOfRedis(created->name);
   if (auto* forced = std::get_if<ForceTopology>(&change.what)) forced->loss.at_ms = at_ms;
   const bool by_force = std::holds_alternative<ForceTopology>(change.what);
   auto outcome = by_force ? co_await force_.Run(std::move(change)) : co_await RunChange(std::move(change));

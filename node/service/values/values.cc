@@ -9,6 +9,7 @@ void Values::OnView() {
   // The first Redis command of a shard may already have waited through a pause.
   if (shard_->topology().types.contains(std::string(redis::kBucketType))) shard_->pauses.Begin();
   tables_.OnView();
+  databases().OnView();
 }
 
 // An object is moved from its decoding to its write. The other kinds are built anew from their elements.

@@ -37,6 +37,7 @@ class Values {
     return redis_.Execute(std::move(key), std::move(request), origin);
   }
   table::Tables& tables() { return tables_; }
+  RedisDatabases& databases() { return redis_.databases(); }
   LongSteps& long_steps() { return redis_.long_steps(); }
 
   // `there`: what the owners have, joined. kInvalidArgument: the bucket holds another kind of value than the backup.

@@ -32,15 +32,22 @@ func hadNoEffect(err error) bool {
 		strings.HasPrefix(text, "OOM ") || strings.Contains(text, "nothing was written")
 }
 
-type redisClient struct{ *redis.Client }
+type redisClient struct {
+	*redis.Client
+	keyFormat string // Makes the name of a key of that of the history and a letter.
+}
 
-func newRedisClient(host string) client {
+// Keys without a hash tag are mostly in different partitions.
+const keysOfOneTag, keysOfTwoPartitions = "{%s}%c", "%s%c"
+
+func newRedisClient(host, keyFormat string) client {
 	return redisClient{redis.NewClient(&redis.Options{
-		Addr: host + ":6379", MaxRetries: -1, DialerRetries: 1, PoolSize: 64, DialTimeout: connectTimeout, ReadTimeout: replyTimeout})}
+		Addr: host + ":6379", MaxRetries: -1, DialerRetries: 1, PoolSize: 64, DialTimeout: connectTimeout, ReadTimeout: replyTimeout}),
+		keyFormat}
 }
 
 func (r redisClient) send(name string, c call) (got reply, err error) {
-	ctx, a, b := context.Background(), "{"+name+"}a", "{"+name+"}b"
+	ctx, a, b := context.Background(), fmt.Sprintf(r.keyFormat, name, 'a'), fmt.Sprintf(r.keyFormat, name, 'b')
 	switch c.verb {
 	case read:
 		var values []any

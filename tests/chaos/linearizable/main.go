@@ -1,5 +1,5 @@
 // Sends calls over Riak's HTTP API and the Redis API until standard input ends. Then checks with Porcupine that the
-// calls of each key or hash tag are linearizable. The exit code is 1 if some are not, or if a check takes too long.
+// calls of each Riak key, and of each pair of Redis keys, are linearizable. The exit code is 1 if some are not, or if a check takes too long.
 package main
 
 import (
@@ -31,7 +31,7 @@ var (
 	lastValue atomic.Int64
 )
 
-// A history has the calls of one key or hash tag.
+// A history has the calls of one key or pair of keys.
 type history struct {
 	sync.Mutex
 	name                      string
@@ -153,16 +153,23 @@ func main() {
 
 	riak := &protocol{name: "riak", keys: 1, verbs: []verb{read, read, write, remove, swapIfEqual, swapIfEqual}}
 	redis := &protocol{name: "redis", keys: 2, verbs: []verb{read, read, write, remove, swapIfEqual, increment, rename}}
+	spread := &protocol{name: "redis-partitions", keys: 2, verbs: redis.verbs}
 	for host := range strings.SplitSeq(*hosts, ",") {
 		riak.nodes = append(riak.nodes, newRiakClient(host, *bucketType))
-		redis.nodes = append(redis.nodes, newRedisClient(host))
+		redis.nodes = append(redis.nodes, newRedisClient(host, keysOfOneTag))
+		spread.nodes = append(spread.nodes, newRedisClient(host, keysOfTwoPartitions))
 	}
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		stopping.Store(true)
 	}()
-	together(2*teamsOfAProtocol, func(team int) { []*protocol{riak, redis}[team%2].runTeam(*seed) })
-	if ofRiak, ofRedis := riak.check(*folder), redis.check(*folder); !ofRiak || !ofRedis {
-		os.Exit(1)
+	protocols := []*protocol{riak, redis, spread}
+	together(len(protocols)*teamsOfAProtocol, func(team int) { protocols[team%len(protocols)].runTeam(*seed) })
+	exitCode := 0
+	for _, p := range protocols {
+		if !p.check(*folder) {
+			exitCode = 1
+		}
 	}
+	os.Exit(exitCode)
 }

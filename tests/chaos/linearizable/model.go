@@ -6,7 +6,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// A pair holds the values of two Redis keys with one hash tag, or of one Riak key. Zero stands for an absent key.
+// A pair holds the values of two Redis keys, or of one Riak key. Zero stands for an absent key.
 type pair [2]int64
 
 type verb int

@@ -20,7 +20,7 @@ HTTP_PORT, PB_PORT, REDIS_PORT, PEER_PORT, ADMIN_PORT = 8098, 8087, 6379, 8099, 
 READY = ["siblings/compat/ready {é}", "default/compat/ready {é}"]
 WITH_REDIS = ("--redis-port", str(REDIS_PORT))
 ADMIN_TOKEN = "the-token-of-all-test-clusters"
-# The options of the bucket type "redis".
+# The options of the bucket type "redis". Without any, the first Redis command creates it.
 ORDINARY, CONSISTENT = ("--policy", "siblings", "--durability", "interval"), ("--policy", "consistent")
 AnyCluster = TypeVar("AnyCluster", bound="Cluster")
 
@@ -179,7 +179,8 @@ class Cluster:
             ("sets", "--datatype", "set"),
             ("redis", *self._redis_type),
         ):
-            self._until(["type", "create", name, *options, "--admin", f"{first.address}:{ADMIN_PORT}"])
+            if options:
+                self._until(["type", "create", name, *options, "--admin", f"{first.address}:{ADMIN_PORT}"])
         for node in self.nodes:
             for key in READY:
                 self._until(["put", key, "yes", "--http", f"{node.address}:{HTTP_PORT}", "--w", "all"])

@@ -53,6 +53,7 @@ RunOptions OptionsOfRow(const BugRow& row) {
   options.reduction.ring_always = says("that change the ring");
   options.reduction.data_always = says("counters and sets");
   options.reduction.redis_always = says("Redis commands");
+  options.reduction.redis_transactions = says("Redis transactions");
   options.reduction.backups_always = says("backups");
   options.reduction.storm = says("storms");
   options.reduction.sites = says("with sites");

@@ -71,6 +71,7 @@ struct ConsistentPlan {
   // Shares of the operations.
   double reads = 0.4, disturbances = 0;
   bool tables = false;  // There are also clients of a table, whose type has the same N.
+  bool redis = false;   // There are also Redis clients with transactions, in a type with the same N.
   bool cuts = false;    // The tables have a log or backups.
 };
 

@@ -37,6 +37,9 @@ struct ServedClient : RedisHandler {
   WallMicros CorrectedWallTime() const override { return store->CorrectedWallTime(); }
   Status CheckNotRemoved() const override { return store->CheckNotRemoved(); }
   bool IsConsistent(std::string_view type) const override { return store->IsConsistent(type); }
+  bool HasTransactions(std::string_view type) const override { return store->HasTransactions(type); }
+  bool HasType(std::string_view type) const override { return store->HasType(type); }
+  Async<Status> CreateType(std::string type) override { return store->CreateType(std::move(type)); }
   LongSteps& long_steps() override { return store->long_steps(); }
 
   RedisHandler* store;

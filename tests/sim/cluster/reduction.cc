@@ -23,6 +23,7 @@ constexpr std::pair<std::string_view, bool Reduction::*> kFlagWords[] = {
     {"crowd=none", &Reduction::no_crowd},
     {"redis=always", &Reduction::redis_always},
     {"redis=none", &Reduction::no_redis},
+    {"redis=transactions", &Reduction::redis_transactions},
     {"listings=always", &Reduction::listings_always},
     {"listings=none", &Reduction::no_listings},
     {"backups=always", &Reduction::backups_always},

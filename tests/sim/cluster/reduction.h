@@ -48,6 +48,8 @@ struct Reduction {
   bool storm = false;
   // "tables=always": the seed or the storm also has a table, and so a consistent type.
   bool tables = false;
+  // "redis=transactions": the seed or the storm also has Redis transactions in a consistent database.
+  bool redis_transactions = false;
   // "log=always", "log=none": the same for the log, which half of the seeds and storms with tables have.
   bool log_always = false, no_log = false;
   // "sites=several": the seed draws several sites (site_run.h) instead.

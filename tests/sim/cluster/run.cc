@@ -19,6 +19,7 @@
 #include "tests/sim/cluster/invariants.h"
 #include "tests/sim/cluster/last_set.h"
 #include "tests/sim/cluster/listing_workload.h"
+#include "tests/sim/cluster/redis_transactions.h"
 #include "tests/sim/cluster/redis_workload.h"
 #include "tests/sim/cluster/ring_watch.h"
 #include "tests/sim/cluster/site_run.h"
@@ -71,8 +72,10 @@ class Run {
       DrawBackups(world_.MakeRng("backups"), options.reduction.backups_always, &plan_);
     }
     if (!options.reduction.no_consistent) {
-      DrawConsistent(world_.MakeRng("consistent"), options.reduction.consistent_always || options.reduction.tables,
+      const Reduction& asked = options.reduction;
+      DrawConsistent(world_.MakeRng("consistent"), asked.consistent_always || asked.tables || asked.redis_transactions,
                      &plan_);
+      plan_.consistent.redis = asked.redis_transactions;
       plan_.consistent.tables = options.reduction.tables;
       // As for other large values. Indexes, streams and feeds have further copies of the largest items.
       if (plan_.consistent.tables) plan_.cluster.service.transfer_bytes_per_second *= 50;
@@ -99,6 +102,8 @@ class Run {
     if (created) created = consistent.Create();
     TableWorkload tables(&cluster, plan_.consistent);
     if (created) created = tables.Create();
+    RedisTransactions transactions(&cluster, plan_.consistent);
+    if (created) created = transactions.Create();
     if (!created) {
       Report({"P15", "", "a bucket type is not created: " + created.error().message});
       return Finish(cluster);
@@ -125,6 +130,7 @@ class Run {
     listings.Start(&clients);
     consistent.Start(&clients);
     tables.Start(&clients);
+    transactions.Start(&clients);
     backups.Start();
     cuts.Start();
     chaos.Start();
@@ -141,6 +147,7 @@ class Run {
       Settle(cluster, clients, chaos, backups, &invariants);
     }
     if (!broken()) JudgeConsistent(cluster, consistent);
+    if (!broken() && plan_.consistent.redis) JudgeConsistent(cluster, transactions);
     if (!broken()) JudgeCuts(cuts, backups);
     if (!broken() && plan_.consistent.tables) JudgeConsistent(cluster, tables);
     if (!broken()) Judge(cluster, workload, data, commands, listings, backups, invariants);
@@ -150,6 +157,7 @@ class Run {
     result_.operations.Add(listings.counts());
     result_.operations.Add(consistent.counts());
     result_.operations.Add(tables.counts());
+    result_.operations.Add(transactions.counts());
     result_.cuts = cuts.counts();
     result_.faults = chaos.counts();
     result_.begun = clients.begun();

@@ -8,6 +8,7 @@
 
 #include "tests/sim/cluster/administrators.h"
 #include "tests/sim/cluster/consistent_workload.h"
+#include "tests/sim/cluster/redis_transactions.h"
 #include "tests/sim/cluster/ring_watch.h"
 #include "tests/sim/cluster/table_workload.h"
 
@@ -62,6 +63,7 @@ class Storm {
         rng_(world_->MakeRng("storm")),
         workload_(cluster, plan.consistent, say),
         tables_(cluster, plan.consistent),
+        redis_(cluster, plan.consistent),
         cuts_(cluster, plan, &tables_.bank(), say),
         clients_(cluster, std::nullopt),
         administrators_(cluster, say, nullptr) {}
@@ -70,15 +72,18 @@ class Storm {
     Status created = cluster_->Create();
     if (created) created = workload_.Create();
     if (created) created = tables_.Create();
+    if (created) created = redis_.Create();
     if (!created) return {{"P15", "", created.error().message}};
     workload_.Start(&clients_);
     tables_.Start(&clients_);
+    redis_.Start(&clients_);
     cuts_.Start();
     cluster_->network().config() = plan_.noise;
     for (const TimePoint end = world_->now() + plan_.duration; world_->now() < end; Strike())
       world_->RunFor(Duration(rng_.Between(0, plan_.between_max.count())));
     if (const std::string why = Calm(); !why.empty()) return {{"P15", "", "after the storm: " + why}};
     std::vector<oracle::Violation> violations = world_->Await(cluster_->clients(), workload_.Check());
+    if (violations.empty()) violations = world_->Await(cluster_->clients(), redis_.Check());
     if (violations.empty()) violations = cuts_.Check({});
     return violations.empty() ? world_->Await(cluster_->clients(), tables_.Check()) : violations;
   }
@@ -86,6 +91,7 @@ class Storm {
   OperationCounts counts() const {
     OperationCounts all = workload_.counts();
     all.Add(tables_.counts());
+    all.Add(redis_.counts());
     return all;
   }
   const CutCounts& cuts() const { return cuts_.counts(); }
@@ -174,6 +180,7 @@ class Storm {
   Rng rng_;
   ConsistentWorkload workload_;
   TableWorkload tables_;
+  RedisTransactions redis_;
   TableCuts cuts_;
   Clients clients_;
   Administrators administrators_;
@@ -189,7 +196,8 @@ RunResult RunStorm(uint64_t seed, const RunOptions& options) {
   result.kind = RunKind::kStorm;
   result.plan = DrawStorm(world.MakeRng("plan"));
   result.plan.consistent.tables = options.reduction.tables;
-  if (options.reduction.tables) result.plan.consistent.clients = 1;
+  result.plan.consistent.redis = options.reduction.redis_transactions;
+  if (options.reduction.tables || options.reduction.redis_transactions) result.plan.consistent.clients = 1;
   if (!options.reduction.no_log) DrawLog(world.MakeRng("log"), options.reduction.log_always, &result.plan);
   result.plan.consistent.cuts = result.plan.log.kept;
   SimClusterConfig config = result.plan.cluster;

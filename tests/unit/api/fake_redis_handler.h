@@ -36,6 +36,9 @@ class FakeRedisHandler : public RedisHandler {
                             .at_limit = results->at_limit};
   }
   bool IsConsistent(std::string_view type) const override { return type == "seats"; }
+  bool HasTransactions(std::string_view /*type*/) const override { return false; }
+  bool HasType(std::string_view /*type*/) const override { return true; }
+  Async<Status> CreateType(std::string /*type*/) override { co_return Status{}; }
   WallMicros CorrectedWallTime() const override { return true_time; }
   Status CheckNotRemoved() const override { return membership; }
   LongSteps& long_steps() override { return long_steps_; }

@@ -382,7 +382,7 @@ TEST(RedisKeys, AMissingTypeIsToBeCreatedAsTheManualSays) {
     answer.set_content("Unknown bucket type: redis", "text/plain");
   });
   EXPECT_THAT(Ctl({"--http", node.endpoint(), "import", "-"}, ExportLineOf("k", {"set", "", "v"})).err,
-              HasSubstr("type create redis --durability interval"));
+              HasSubstr("type create redis --policy consistent"));
 }
 
 TEST_F(RedisKeysTest, TakesNoEmptyNameForAll) {

@@ -365,8 +365,7 @@ Status SetDatatype(const Settings& settings, ImportArguments* arguments, ImportO
   const auto type = Retries(options->retry).Run([&] { return ReadType(client, options->type); });
   if (!type && type.error().code == Errc::kNotFound) {
     const char* how = ", for counters or sets with --datatype";
-    if (options->type == redis::kBucketType) how = " --durability interval";
-    if (options->type == redis::kConsistentBucketType) how = " --policy consistent";
+    if (redis::HasDatabases(options->type)) how = " --policy consistent";
     return Fail(Errc::kNotFound,
                 fmt::format("{}; create it with dynamoctl type create {}{}", type.error().message, options->type, how));
   }

@@ -31,8 +31,9 @@ std::string CommandFor(const StoredType& type) {
   if (type.datatype.empty() && type.last_write_wins) command += " --policy lww";
   if (type.n_val != 0 && type.n_val != kUsualCopies) command += fmt::format(" --n {}", type.n_val);
   // The durability of this type cannot be corrected by another type.
-  if (type.name == redis::kBucketType) command += type.synced ? " --durability sync" : " --durability interval";
-  return command;
+  if (type.name != redis::kBucketType) return command;
+  if (!type.last_write_wins) command += " --policy siblings";
+  return command + (type.synced ? " --durability sync" : " --durability interval");
 }
 
 std::string NameOfBucket(const std::string& type, const std::string& bucket) {

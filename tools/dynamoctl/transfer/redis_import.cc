@@ -167,6 +167,7 @@ class RedisImporter {
     const std::string name = FieldOfInfo(info->text, "dynamo_node_name");
     const std::string id = FieldOfInfo(info->text, "dynamo_node_id");
     const bool of_store = !name.empty();
+    gates_.first_databases_are_consistent = FieldOfInfo(info->text, "dynamo_policy") == "consistent";
     if (of_store && !ObjectClient(settings_.http).IsOfAnotherCluster(name, id)) return {};
     return Fail(
         Errc::kInvalidArgument,

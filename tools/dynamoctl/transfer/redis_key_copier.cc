@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "node/core/consistent/view.h"
-#include "node/core/redis/consistent_limits.h"
+#include "node/core/redis/consistent/limits.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/numbers.h"
 #include "tools/dynamoctl/redis_keys.h"
@@ -32,11 +32,16 @@ Status CheckFitsConsistentDatabase(const ImportedKey& key) {
   size_t bytes = 0;
   for (const RedisReply& item : key.value.items) bytes += item.text.size();
   // kUnfinishedMark is an element, too.
-  if (key.value.items.size() / key.kind->words < redis::kConsistentElementsMax && bytes < consistent::kValueBytesMax)
-    return {};
+  const size_t elements = key.value.items.size() / key.kind->words + 1;
+  bytes += std::string_view(kUnfinishedMark).size() + 1;
+  const size_t bytes_max =
+      std::min<size_t>(consistent::kValueBytesMax,
+                       redis::kWholeKeyBytesMax -
+                           redis::kBytesOfAWholeElement * std::min<size_t>(elements, redis::kConsistentElementsMax));
+  if (elements <= redis::kConsistentElementsMax && bytes <= bytes_max) return {};
   return Fail(Errc::kConflict,
               fmt::format("not imported: a consistent database needs fewer than {} elements and {} bytes",
-                          redis::kConsistentElementsMax, consistent::kValueBytesMax));
+                          redis::kConsistentElementsMax, bytes_max));
 }
 
 // Also looks into the reply to EXEC. nullptr: there is none.
@@ -537,7 +542,7 @@ Status KeyCopier::WritePieces(ImportedKey* key) {
   const std::vector<Piece> pieces = PiecesOf(*key->kind, key->value.items);
   size_t done = 0;
   if (!key->resumed) {
-    if (target_database() >= redis::kFirstConsistentDatabase) {
+    if (target_database() >= redis::kFirstConsistentDatabase || gates_->first_databases_are_consistent) {
       if (Status fits = CheckFitsConsistentDatabase(*key); !fits) return fits;
     }
     // It is not repeated: only a new comparison tells an earlier attempt from a client.

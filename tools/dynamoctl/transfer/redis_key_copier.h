@@ -1,6 +1,7 @@
 // Copies given keys from a Redis to the store, and decides for each whether it is written, kept or has failed.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,7 @@ struct CopierGates {
   ByteGate values{kBytesOfAllCopiers};
   // The source counts its replies towards maxmemory until they are sent.
   ByteGate replies_of_source{size_t{4} << 20};
+  std::atomic<bool> first_databases_are_consistent = false;  // Of the store: 0 to 15.
 };
 
 // A key on its way. Each step takes those without a fate.

@@ -6,7 +6,7 @@
 
 #include "common/base/text.h"
 #include "node/api/redis/commands/redis_commands.h"
-#include "node/api/redis/redis_slot_step.h"
+#include "node/api/redis/redis_atomic_step.h"
 #include "node/core/redis/call.h"
 #include "node/core/redis/key_name.h"
 
@@ -143,16 +143,17 @@ Async<Reply> Watch(RedisClient* client, redis::Command command) {
     if (key == first) continue;
     if (!client->IsConsistent(first.database))
       co_return fail(Reply::Error("ERR only one key can be watched at a time here, see docs/redis.md"));
-    if (!ShareASlot(first, key)) co_return fail(CrossSlotError());
+    if (auto refusal = RefuseTogether(*client, first, key)) co_return fail(*std::move(refusal));
   }
   for (const std::string& name : names) {
-    if (watched && (name == first.name || watched->others.contains(name))) continue;
+    const RedisKeyspace::Key key{client->database, name};
+    if (watched && (key == first || watched->others.contains(key))) continue;
     if (watched && watched->others.size() == kOtherKeysMax)
       co_return fail(Reply::Error(fmt::format("ERR at most {} keys can be watched", kOtherKeysMax + 1)));
-    Reply version = co_await client->keys.RunOne({first.database, name}, {std::string(redis::kVersionCommand), ""});
+    Reply version = co_await client->keys.RunOne(key, {std::string(redis::kVersionCommand), ""});
     if (version.is_error()) co_return fail(std::move(version));
     if (watched) {
-      watched->others[name] = std::move(version).TakeText();
+      watched->others[key] = std::move(version).TakeText();
     } else {
       watched = {first, std::move(version).TakeText()};
       client->failed_watch.reset();

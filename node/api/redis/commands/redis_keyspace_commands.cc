@@ -144,13 +144,16 @@ Async<Reply> Flush(RedisClient* client, redis::Command command, std::vector<int>
     if (const Status open = co_await client->keys.CheckSiteTakesWrites(database); !open)
       co_return RedisErrorOf(open.error());
   }
-  // A client that gives up sends the command again, and this one would delete what the client writes after the reply to
-  // that one.
+  // The flush runs to its end. But a client that gives up sends the command again, and this one must not delete what
+  // the client writes after the reply to that one.
   client->close.Begin();
-  const auto abandoned = [client] { return client->close.HasGivenUp(); };
+  if (client->close.HasGivenUp())
+    co_return Reply::Error("ERR the client has closed the connection before the flush began");
+  RedisKeyspace::Waiting waiting{[client] { return client->close.HasGivenUp(); },
+                                 client->env->redis->CorrectedWallTime()};
   Status all;
   for (const int database : databases) {
-    const Status done = co_await client->keys.Clear(database, abandoned);
+    const Status done = co_await client->keys.Clear(database, &waiting);
     if (done) continue;
     const bool goes_on = done.error().code == Errc::kQuorumUnmet;
     if (all || !goes_on) all = done;

@@ -121,9 +121,10 @@ std::vector<InfoSection> SectionsOf(const RedisClient& client, const std::string
       {"Server",
        fmt::format("redis_version:{}\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:{}\r\n"
                    "server_time_usec:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n"
-                   "dynamo_node_name:{}\r\ndynamo_node_id:{}\r\n",
+                   "dynamo_node_name:{}\r\ndynamo_node_id:{}\r\ndynamo_policy:{}\r\n",
                    kRedisVersionText, 8 * sizeof(void*), client.env->redis->CorrectedWallTime(), uptime.count(),
-                   uptime.count() / kDaySeconds, client.env->node_name, ToString(client.env->handler->node_id()))},
+                   uptime.count() / kDaySeconds, client.env->node_name, ToString(client.env->handler->node_id()),
+                   client.IsConsistent(0) ? "consistent" : "siblings")},
       {"Clients", fmt::format("connected_clients:{}\r\nblocked_clients:0\r\n", figures.clients)},
       {"Memory", fmt::format("used_memory:{0}\r\nused_memory_human:{1:.2f}M\r\nused_memory_rss:{0}\r\nmaxmemory:0\r\n"
                              "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n",

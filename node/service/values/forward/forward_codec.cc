@@ -249,6 +249,7 @@ SharedBytes EncodeForward(const CommandsRequest& request, Forwarding forwarding)
   forward.set_protocol(static_cast<uint32_t>(request.protocol));
   forward.set_denied(request.denied);
   forward.set_reply_bytes_max(request.reply_bytes_max);
+  forward.set_seed(request.seed);
   EncodeOptions(request.options, forward.mutable_options());
   return BodyOfForward(std::move(forward), forwarding);
 }
@@ -262,6 +263,7 @@ Result<CommandsRequest> DecodeForward(const peer::ForwardCommands& message) {
   request.protocol = message.protocol() == 3 ? 3 : 2;
   request.denied = static_cast<redis::Rights>(message.denied());
   request.reply_bytes_max = message.reply_bytes_max();
+  request.seed = message.seed();
   request.options = DecodeOptions(message.options());
   return request;
 }

@@ -7,13 +7,16 @@
 #include <utility>
 
 #include "node/core/consistent/restored_value.h"
+#include "node/core/consistent/stored_redis_key.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/restored_key.h"
 #include "node/core/replication/error_details.h"
 #include "node/core/version/content_codec.h"
 #include "node/protocol/error_text.h"
+#include "node/service/consistent/admission.h"
 #include "node/service/values/object/condition.h"
 #include "node/service/values/object/object_mutations.h"
+#include "node/service/values/object/redis_objects.h"
 
 namespace dynamo {
 namespace {
@@ -83,8 +86,12 @@ consistent::Reply RunObjectCall(const LocalShard* shard, const std::string& type
     return Fail(Errc::kInvalidArgument, "the request for an object is malformed");
 
   const Object& found = view->Get(0);
-  if (verb == ObjectVerb::kGet) return ReplyToGet(found, bytes_max);
   const consistent::KeyName& name = view->names().front();
+  if (verb == ObjectVerb::kGet && redis::IsRedisKey({type, name.bucket, {}}) && redis::DirectoryOf(found)) {
+    const std::optional<Object> whole = consistent::StoredRedisKey(view, 0, shard->topology().partitions).ReadWhole();
+    return whole ? ReplyToGet(*whole, bytes_max) : Bytes(kObjectIsBusy);
+  }
+  if (verb == ObjectVerb::kGet) return ReplyToGet(found, bytes_max);
   const Bytes storage_key = StorageKeyOf({type, name.bucket, name.key}, shard->topology().ring_seed);
   Status holds = CheckPutCondition(condition, found, shard->signer(), storage_key);
   if (holds) holds = CheckHasVersionOf(context, found, shard->signer(), storage_key);
@@ -117,8 +124,39 @@ consistent::Reply RunRestoreCall(const std::string& type, std::string_view argum
 }  // namespace
 
 ConsistentObjects::ConsistentObjects(LocalShard* shard, consistent::Groups* groups) : shard_(shard), groups_(groups) {
-  groups->AddProcedure(consistent::ProcedureId::kObject, std::bind_front(RunObjectCall, shard), WithholdBySize);
-  groups->AddProcedure(consistent::ProcedureId::kRestore, RunRestoreCall);
+  using consistent::GroupId, consistent::Objects, consistent::ProcedureId, consistent::View;
+  const auto run_object_call = [shard](const std::string& type, std::string_view arguments, View* view) {
+    return RunOnObject(*shard, type, view, [&](View* same) { return RunObjectCall(shard, type, arguments, same); });
+  };
+  const auto run_restore_call = [shard](const std::string& type, std::string_view arguments, View* view) {
+    return RunOnObject(*shard, type, view, [&](View* same) { return RunRestoreCall(type, arguments, same); });
+  };
+  const auto further_keys = [shard](const GroupId& group, const peer::GroupCall& call, const Objects& objects) {
+    const bool reads =
+        call.procedure() == std::to_underlying(ProcedureId::kObject) && call.mode() != peer::GroupCall::CHANGE;
+    return FurtherKeysOfObject(*shard, group, call, objects, reads ? ObjectUse::kRead : ObjectUse::kReplace);
+  };
+  groups->AddProcedure(ProcedureId::kObject, run_object_call, WithholdBySize);
+  groups->AddProcedure(ProcedureId::kRestore, run_restore_call);
+  groups->AddFurtherKeys(ProcedureId::kObject, further_keys);
+  groups->AddFurtherKeys(ProcedureId::kRestore, further_keys);
+}
+
+Async<consistent::Reply> ConsistentObjects::Run(consistent::Call call) const {
+  if (!redis::HasDatabases(call.group.type)) return groups_->Run(std::move(call));
+  return RunOnRedisKey(std::move(call));
+}
+
+Async<consistent::Reply> ConsistentObjects::RunOnRedisKey(consistent::Call call) const {
+  if (call.mode == peer::GroupCall::STALE_READ) {
+    consistent::Reply stale = co_await groups_->Run(call);
+    if (stale != kObjectIsBusy) co_return stale;
+    // Only the leader has parts that belong together.
+    call.mode = peer::GroupCall::READ;
+  }
+  consistent::Reply reply = co_await consistent::RunWhenAdmitted(&shard_->env, groups_, &call, kObjectIsBusy);
+  if (reply != kObjectIsBusy) co_return reply;
+  co_return Fail({Errc::kOverloaded, "overload: transactions hold the key; try again later", Effect::kNone});
 }
 
 Result<GetReply> ConsistentObjects::ReplyOf(const PlacedKey& key, const consistent::Reply& encoded) const {
@@ -152,8 +190,8 @@ Async<Result<GetReply>> ConsistentObjects::GetWithin(KeyPtr key, ReadOptions opt
   const auto mode = stale ? peer::GroupCall::STALE_READ : peer::GroupCall::READ;
   Bytes arguments = ArgumentsOf(ObjectVerb::kGet, {});
   ByteWriter(&arguments).Varint(bytes_max);
-  const consistent::Reply read = co_await groups_->Run(
-      Until(deadline, CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments), mode)));
+  const consistent::Reply read =
+      co_await Run(Until(deadline, CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments), mode)));
   if (!read || !read->starts_with(kWithheldObject)) co_return ReplyOf(*key, read);
   const size_t bytes = ByteReader(std::string_view(*read).substr(1)).Varint();
   if (options.bytes_max != 0 && bytes > options.bytes_max)
@@ -177,7 +215,7 @@ Async<Result<PutReply>> ConsistentObjects::Change(KeyPtr key, PutRequest request
   // Many large writes may wait for a silent leader.
   if (!request.return_object) Bytes().swap(request.content.value);
   consistent::Call call = CallFor(*key, consistent::ProcedureId::kObject, std::move(arguments));
-  Result<GetReply> written = ReplyOf(*key, co_await groups_->Run(Until(deadline, std::move(call))));
+  Result<GetReply> written = ReplyOf(*key, co_await Run(Until(deadline, std::move(call))));
   if (!written) co_return Fail(std::move(written.error()));
   PutReply reply{std::move(written->context), std::nullopt, std::move(written->participants)};
   if (request.return_object && !written->object.siblings.empty()) {
@@ -190,7 +228,7 @@ Async<Result<PutReply>> ConsistentObjects::Change(KeyPtr key, PutRequest request
 Async<Status> ConsistentObjects::Change(KeyPtr key, DeleteRequest request, TimePoint deadline) {
   consistent::Call call =
       CallFor(*key, consistent::ProcedureId::kObject, ArgumentsOf(ObjectVerb::kDelete, request.context));
-  const Result<GetReply> deleted = ReplyOf(*key, co_await groups_->Run(Until(deadline, std::move(call))));
+  const Result<GetReply> deleted = ReplyOf(*key, co_await Run(Until(deadline, std::move(call))));
   co_return deleted ? Status{} : Fail(deleted.error());
 }
 
@@ -204,7 +242,7 @@ Async<Result<RestoreOutcome>> ConsistentObjects::Restore(KeyPtr key, Bytes backe
   out.String(backed_up);
   consistent::Call call = CallFor(*key, consistent::ProcedureId::kRestore, std::move(arguments),
                                   dry_run ? peer::GroupCall::READ : peer::GroupCall::CHANGE);
-  const consistent::Reply outcome = co_await groups_->Run(Until(deadline, std::move(call)));
+  const consistent::Reply outcome = co_await Run(Until(deadline, std::move(call)));
   if (!outcome) co_return Fail(outcome.error());
   co_return static_cast<RestoreOutcome>(ByteReader(*outcome).U8());
 }

@@ -24,6 +24,9 @@ class ConsistentObjects {
                                         TimePoint deadline) const;
 
  private:
+  // As Groups::Run, but waits for the transactions that hold a Redis key.
+  Async<consistent::Reply> Run(consistent::Call call) const;
+  Async<consistent::Reply> RunOnRedisKey(consistent::Call call) const;
   // NeedsRoom: the object has more than `bytes_max`.
   Async<Result<GetReply>> GetWithin(KeyPtr key, ReadOptions options, size_t bytes_max, TimePoint deadline);
   // `encoded`: the key's object after a call, with its content only for a read.

@@ -45,6 +45,11 @@ CommandsReply ReplyOfResults(redis::Results results, int protocol, size_t copies
           .value_bytes = results.value_bytes};
 }
 
+Async<Result<CommandsReply>> RefuseNamedKeys() {
+  co_return Fail(
+      {Errc::kInvalidArgument, "only a consistent database runs commands of several keys together", Effect::kNone});
+}
+
 Error CutOffFromOwners() {
   return {Errc::kUnavailable, "this node does not reach the other owners of the large key: ask one of them"};
 }
@@ -88,6 +93,8 @@ Async<Result<CommandsReply>> CommandRequests::Execute(KeyPtr key, CommandsReques
                                  consistent_.Execute(key, std::move(request), origin.deadline));
     }
   }
+  // The API has not yet known the type, and has expected a consistent one.
+  if (!request.named_keys.empty() && shard_->serving) return RefuseNamedKeys();
   const bool relayed = origin.purpose == peer::ForwardCommands::RELAY;
   const bool has_broken_links = shard_->view() != nullptr && !shard_->view()->reached_by_others.empty();
   const Origin taken_as = relayed ? Origin{origin.deadline} : origin;

@@ -18,6 +18,7 @@ class CommandRequests {
   // As RedisHandler.
   Async<Result<CommandsReply>> Execute(KeyPtr key, CommandsRequest request, Origin origin);
   LongSteps& long_steps() { return keys_.long_steps; }
+  RedisDatabases& databases() { return consistent_.databases(); }
   // Whether this node runs the commands of the key, as its first owner that is up.
   bool RunsCommandsOf(const PlacedKey& key) const;
 

@@ -1,222 +1,93 @@
 #include "node/service/values/redis/consistent_commands.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <chrono>
 #include <functional>
-#include <optional>
-#include <string_view>
 #include <utility>
 
-#include "common/base/backoff.h"
-#include "node/core/redis/call.h"
-#include "node/core/redis/consistent_limits.h"
-#include "node/core/redis/key_name.h"
-#include "node/protocol/messages.h"
-#include "node/service/values/forward/forward_codec.h"
+#include "node/core/redis/consistent/transaction_plan.h"
+#include "node/service/consistent/admission.h"
+#include "node/service/values/object/redis_objects.h"
+#include "node/service/values/redis/commands_procedure.h"
+#include "node/service/values/redis/transaction.h"
 
 namespace dynamo {
-namespace {
 
-// The arguments and the reply are those of a forwarded request, each after one of these bytes.
-constexpr char kOfOneKey = 1, kOfNamedKeys = 2;
-constexpr char kUnchanged = 1, kChanged = 2;
-// The whole reply to commands that have to wait. They wait at their sender, since the leader's queue has an order.
-constexpr std::string_view kNotAdmitted = "\3";
-
-Error TooManyElements() {
-  return {
-      Errc::kTooLarge,
-      fmt::format("the hashes and sets of one request can have at most {} elements together in a consistent database",
-                  redis::kConsistentElementsMax)};
-}
-
-// The leader would notice these only after it has built the elements.
-Status CheckSizeOfCommands(const std::vector<redis::Command>& commands) {
-  size_t words = 0;
-  for (const redis::Command& command : commands) {
-    const bool restores = command.size() > 3 && SameWord(command[0], "restore");
-    const uint64_t restored = restores ? redis::command::FieldsInDump(command[3]).value_or(0) : 0;
-    if (restored > redis::kConsistentElementsMax) return Fail(TooManyElements());
-    words += command.size() + restored;
+Duration ExtraTimeFor(const CommandsRequest& request) {
+  constexpr Duration kOfAKey{200};
+  constexpr size_t kBytesOfAMicrosecond = 5;
+  size_t bytes = 0;
+  for (const redis::Command& command : request.commands) {
+    for (const Bytes& word : command) bytes += word.size();
   }
-  if (words <= redis::kConsistentWordsMax) return {};
-  return Fail({Errc::kTooLarge,
-               fmt::format("a command or transaction can have at most {} words in a consistent database",
-                           redis::kConsistentWordsMax),
-               Effect::kNone});
+  return kOfAKey * std::ssize(request.named_keys) + Duration(bytes / kBytesOfAMicrosecond);
 }
-
-// Does not decode them.
-uint64_t ElementsOf(const Object& stored) {
-  if (stored.siblings.empty() || stored.deleted()) return 0;
-  const Sibling& sibling = stored.siblings.front();
-  const std::optional<redis::KeyMetadata> metadata = redis::MetadataOf(sibling);
-  return metadata && metadata->kind != redis::Kind::kString ? ByteReader(sibling.content.value).Varint() : 0;
-}
-
-// Scripts and the API's own commands have no type here.
-bool MayShowValues(const redis::Command& command) {
-  const redis::CommandType* type = command.empty() ? nullptr : redis::TypeOf(command.front());
-  return type == nullptr || type->of_session() || !type->Takes(command.size()) || redis::MayReturnValue(*type, command);
-}
-
-// Begins or ends a hold if the commands say so.
-bool PassHolds(RedisKeys* shared, const CommandsRequest& request, const consistent::View& view) {
-  if (std::ranges::all_of(request.commands, redis::IsRead)) return true;
-  KeyHolds& holds = shared->holds;
-  const auto position_of = [&](const consistent::KeyName& name) {
-    return PositionOf({request.key.type, name.bucket, name.key}, shared->shard->topology().ring_seed);
-  };
-  const Hash128 first = position_of(view.names().front());
-  if (holds.TakeRelease(first, request.commands)) return true;
-  const auto admits = [&](const consistent::KeyName& name) {
-    return holds.Admits(position_of(name), request.commands);
-  };
-  if (!holds.empty() && !std::ranges::all_of(view.names(), admits)) return false;
-  holds.OnStep(first, request.commands);
-  return true;
-}
-
-Result<redis::Results> RunOnNamedKeys(RedisKeys* shared, const std::vector<redis::Command>& commands,
-                                      const redis::ExecContext& context, redis::NamedKeys* keys) {
-  const std::optional<std::string_view> kind = redis::KindOfLongStep(commands);
-  Result<redis::Results> results;
-  shared->long_steps.Measure(*shared->shard->env.clock, kind ? context.thread_time : nullptr, kind.value_or(""),
-                             [&] { results = redis::Run(commands, context, keys); });
-  return results;
-}
-
-// Precedes the commands, so that WATCH gets the version of the tombstone. The tombstone keeps the time of the value,
-// because a restore leaves alone what clients have changed meanwhile.
-redis::NamedKey WithoutExpiredValue(size_t place, consistent::View* view) {
-  const Object& stored = view->Get(place);
-  redis::NamedKey key{{stored, view->now()}, &stored};
-  if (key.state.exists() || stored.siblings.empty() || stored.deleted()) return key;
-  view->PutTombstone(place, stored.siblings.front().last_modified_us);
-  return {{view->Get(place), view->now()}, &view->Get(place)};
-}
-
-redis::ExecContext ContextAtLeader(RedisKeys* shared, const CommandsRequest& request, const consistent::View& view) {
-  const LocalShard& shard = *shared->shard;
-  const size_t value_bytes_max = std::min(shard.config->object_bytes_max, consistent::kValueBytesMax);
-  redis::ExecContext context{view.now(), request.protocol, value_bytes_max, request.denied, &view.Get(0)};
-  context.reap_generation = shard.generations.Of(PlaceOnRing(request.key, shard.topology())->partition);
-  context.thread_time = shard.env.clock->thread_time();
-  context.scripts = &shared->scripts;
-  context.memory_bytes_max = shard.config->step_memory_bytes_max;
-  context.reply_bytes_max = request.reply_bytes_max;
-  return context;
-}
-
-// The procedure.
-consistent::Reply RunCommandsCall(RedisKeys* shared, const std::string& /*type*/, std::string_view arguments,
-                                  consistent::View* view) {
-  if (arguments.empty() || view->names().empty()) return Fail(Errc::kInvalidArgument, "the commands are malformed");
-  const Result<peer::Request> message = ParseRequest(arguments.substr(1));
-  const Result<CommandsRequest> request = message ? DecodeForward(message->forward_commands()) : Fail(message.error());
-  if (!request) return Fail(request.error());
-  if (shared->MustRest(request->commands) || !PassHolds(shared, *request, *view)) return Bytes(kNotAdmitted);
-
-  uint64_t elements = 0;
-  for (size_t place = 0; place < view->names().size(); ++place) elements += ElementsOf(view->Get(place));
-  // An import can bring a larger key, which stays usable by itself.
-  if (elements > redis::kConsistentElementsMax && view->names().size() > 1) return Fail(TooManyElements());
-
-  redis::NamedKeys keys;
-  std::vector<redis::KeyState*> states;
-  for (size_t place = 0; place < view->names().size(); ++place) {
-    const auto named =
-        keys.try_emplace(Bytes(redis::KeyIn(view->names()[place].key)), WithoutExpiredValue(place, view));
-    states.push_back(&named.first->second.state);
-    states.back()->BeginWrite({view->now(), consistent::kActorOfChanges}, redis::MetadataFormat::kLives);
-  }
-  const redis::ExecContext context = ContextAtLeader(shared, *request, *view);
-  Result<redis::Results> ran =
-      arguments.front() == kOfNamedKeys
-          ? RunOnNamedKeys(shared, request->commands, context, &keys)
-          : shared->long_steps.Run(*shared->shard->env.clock, request->commands, context, states.front());
-  if (!ran) return Fail(std::move(ran.error()));
-  if (request->reply_bytes_max != 0 && ran->bytes > request->reply_bytes_max)
-    return kUnchanged +
-           *EncodeForwardReply(Result<CommandsReply>(CommandsReply{.replies = {}, .withheld_bytes = ran->bytes}));
-
-  uint64_t elements_after = 0;
-  for (const auto& [name, key] : keys) elements_after += key.state.field_count();
-  if (elements_after > std::max(redis::kConsistentElementsMax, elements)) return Fail(TooManyElements());
-  for (size_t place = 0; place < states.size(); ++place) {
-    const redis::KeyState& state = *states[place];
-    if (!state.changed()) continue;
-    // A key that has come and gone gets a new version, too, which WATCH notices.
-    state.exists() ? view->Put(place, state.ToContent(view->now())) : view->PutTombstone(place);
-  }
-  const Result<CommandsReply> reply = CommandsReply{.replies = std::move(ran->replies),
-                                                    .unknown = std::move(ran->unknown),
-                                                    .protocol = request->protocol,
-                                                    .at_limit = ran->at_limit,
-                                                    .value_bytes = ran->value_bytes};
-  return (view->has_writes() ? kChanged : kUnchanged) + *EncodeForwardReply(reply);
-}
-
-}  // namespace
 
 ConsistentCommands::ConsistentCommands(RedisKeys* keys, consistent::Groups* groups)
-    : shard_(keys->shard), groups_(groups) {
-  groups->AddProcedure(consistent::ProcedureId::kRedis, std::bind_front(RunCommandsCall, keys));
-}
-
-Async<consistent::Reply> ConsistentCommands::RunWhenAdmitted(const consistent::Call* call, TimePoint deadline) {
-  constexpr Duration kWaitFirst = std::chrono::milliseconds(4), kWaitMax = std::chrono::milliseconds(100);
-  for (Backoff backoff(kWaitFirst, kWaitMax);;) {
-    consistent::Reply reply = co_await groups_->Run(Until(deadline, *call));
-    if (!reply || *reply != kNotAdmitted) co_return reply;
-    const TimePoint again = shard_->Now() + backoff.NextJittered(shard_->env.random->rng());
-    // A change that is sent just before its deadline would have an unknown outcome.
-    if (again + kWaitMax >= deadline) {
-      co_return Fail({Errc::kOverloaded, "overload: long scripts or a RENAME of the key take the time; try again later",
-                      Effect::kNone});
-    }
-    co_await shard_->env.Sleep(again - shard_->Now(), Phase::kLock);
-  }
+    : keys_(keys),
+      shard_(keys->shard),
+      groups_(groups),
+      databases_(shard_, groups),
+      transactions_(&shard_->env, std::bind_front(&ConsistentCommands::RunTransaction, this)) {
+  AddCommandsProcedure(keys, std::bind_front(&RedisDatabases::OnLocked, &databases_), groups);
 }
 
 Async<Result<CommandsReply>> ConsistentCommands::Execute(KeyPtr key, CommandsRequest request, TimePoint deadline) {
-  if (Status small = CheckSizeOfCommands(request.commands); !small) co_return Fail(std::move(small.error()));
-  size_t name_bytes = 0;
-  for (const Bytes& name : request.named_keys) name_bytes += redis::KeyIn(name).size();
-  if (name_bytes > redis::kConsistentNameBytesMax) {
-    co_return Fail(
-        Errc::kTooLarge,
-        fmt::format("the names of the keys of one request can have at most {} bytes together in a consistent database",
-                    redis::kConsistentNameBytesMax));
+  const std::string& type = key->key.type;
+  const bool has_transactions = HasTransactions(*shard_, type);
+  if (!has_transactions) databases_.AddTransactionsSoon(type);
+  request.seed = shard_->env.random->rng().Next();
+  if (IsOfOnePartition(*key, request)) {
+    Result<CommandsReply> reply = co_await RunAsOneStep(key, &request, deadline);
+    if (reply || reply.error().code != Errc::kTooLarge) co_return reply;
+    // Smaller pieces help only commands that work on each key alone.
+    const bool may_be_cut =
+        request.named_keys.size() > 1 && std::ranges::none_of(request.commands, redis::NeedsSeveralValues);
+    if (!has_transactions || !may_be_cut) co_return reply;
   }
-  Status fits = redis::CheckMemoryOfStep(request.commands, /*whole=*/{}, shard_->config->step_memory_bytes_max);
-  if (!fits) co_return Fail(std::move(fits.error()));
-  consistent::Call call{{key->key.type, key->partition}, {}, consistent::ProcedureId::kRedis};
-  if (request.named_keys.empty()) call.keys.push_back({key->key.bucket, key->key.key});
-  for (Bytes& named : request.named_keys) call.keys.push_back({key->key.bucket, std::move(named)});
-  call.arguments = (request.named_keys.empty() ? kOfOneKey : kOfNamedKeys) + *EncodeForward(request, {});
-  call.returns_values = std::ranges::any_of(request.commands, MayShowValues);
-
-  consistent::Reply encoded;
-  const bool reads = !request.commands.empty() && std::ranges::all_of(request.commands, redis::IsRead);
-  if (reads) {
-    call.mode = peer::GroupCall::READ;
-    encoded = co_await RunWhenAdmitted(&call, deadline);
+  if (!has_transactions) {
+    if (Status added = co_await databases_.AddTransactions(type); !added) co_return Fail(std::move(added.error()));
   }
-  if (!reads || (encoded && encoded->starts_with(kChanged))) {
-    call.mode = peer::GroupCall::CHANGE;
-    encoded = co_await RunWhenAdmitted(&call, deadline);
-  }
-  if (!encoded) co_return Fail(std::move(encoded.error()));
-  Result<peer::Response> response =
-      ParseResponse(std::string_view(*encoded).substr(std::min<size_t>(encoded->size(), 1)));
-  if (!response) co_return Fail(std::move(response.error()));
-  Result<CommandsReply> reply = DecodeForwardReply(request, *std::move(response));
-  if (reply && encoded->starts_with(kChanged))
-    reply->copies = static_cast<uint32_t>(shard_->PreferenceListOf(*key).owners.size() / 2 + 1);
+  Result<CommandsReply> reply = co_await transactions_.Run(std::move(request), deadline);
+  if (reply && reply->copies != 0) reply->copies = MajorityOf(*key);
   co_return reply;
+}
+
+bool ConsistentCommands::IsOfOnePartition(const PlacedKey& key, const CommandsRequest& request) const {
+  if (request.named_keys.empty()) return true;
+  const auto is_here = [&](const Bytes& name) {
+    return redis::PartitionOfObjectKey(name, shard_->topology().partitions) == key.partition;
+  };
+  const auto changes_database = [](const redis::Command& command) {
+    return SameWord(command.front(), "select") || redis::TargetDatabaseOf(command);
+  };
+  return std::ranges::all_of(request.named_keys, is_here) && std::ranges::none_of(request.commands, changes_database);
+}
+
+Async<Result<CommandsReply>> ConsistentCommands::RunAsOneStep(KeyPtr key, const CommandsRequest* request,
+                                                              TimePoint deadline) {
+  Result<consistent::Call> call = CallOfCommands(*shard_, key->partition, *request, /*piece=*/nullptr);
+  if (!call) co_return Fail(std::move(call.error()));
+  call->deadline = deadline;
+  const bool reads = !request->commands.empty() && std::ranges::all_of(request->commands, redis::IsRead);
+  for (call->mode = reads ? peer::GroupCall::READ : peer::GroupCall::CHANGE;; call->mode = peer::GroupCall::CHANGE) {
+    const consistent::Reply encoded = co_await consistent::RunWhenAdmitted(&shard_->env, groups_, &*call, kNotAdmitted);
+    if (!encoded) co_return Fail(encoded.error());
+    if (*encoded == kNotAdmitted) co_return Fail(NeverAdmitted());
+    Result<CommandsOutcome> outcome = OutcomeOfCommands(*request, *encoded);
+    if (!outcome) co_return Fail(std::move(outcome.error()));
+    if (outcome->has_written && call->mode == peer::GroupCall::READ) continue;
+    if (outcome->has_written) outcome->reply.copies = MajorityOf(*key);
+    co_return std::move(outcome->reply);
+  }
+}
+
+Async<Result<CommandsReply>> ConsistentCommands::RunTransaction(CommandsRequest request, TimePoint deadline) {
+  table::TableCalls* const calls = databases_.CallsOf(request.key.type);
+  return RunRedisTransaction(keys_, calls, std::move(request), deadline);
+}
+
+uint32_t ConsistentCommands::MajorityOf(const PlacedKey& key) const {
+  return static_cast<uint32_t>(shard_->PreferenceListOf(key).owners.size() / 2 + 1);
 }
 
 }  // namespace dynamo

@@ -10,7 +10,7 @@ namespace {
 constexpr Duration kCancelledAfter = std::chrono::milliseconds(2500);
 
 PartitionId PartitionOf(const Layout& layout, const Lock& lock) {
-  return lock.prefix * layout.partitions() / kPrefixes;
+  return PartitionOfPrefix(lock.prefix, layout.partitions());
 }
 
 Async<Result<bool>> ResolveTransaction(TableCalls* calls, std::vector<Lock> locks, Decision wanted,
@@ -116,7 +116,8 @@ Async<Result<Duration>> LockResolver::Turn() {
   for (const Lock& lock : *locks) {
     const auto seen = earlier.find(lock.transaction.attempt);
     first_seen_[lock.transaction.attempt] = seen == earlier.end() ? now : seen->second;
-    if (seen != earlier.end()) (now - seen->second < kCancelledAfter ? slow : abandoned).push_back(lock);
+    const Duration patience = kCancelledAfter + Duration(lock.patience_us.value_or(0));
+    if (seen != earlier.end()) (now - seen->second < patience ? slow : abandoned).push_back(lock);
   }
   const Result<bool> asked = co_await ResolveLocks(calls_, std::move(slow), Decision::kPending, kNoDeadline);
   const Result<bool> cancelled = co_await ResolveLocks(calls_, std::move(abandoned), Decision::kCancelled, kNoDeadline);

@@ -37,6 +37,7 @@ bool MayBeDue(const Record& record, WallMicros now) {
 
 Async<Status> DeleteStatuses(TableCalls* calls) {
   constexpr uint32_t kStatusesOfAStep = 256;
+  if (!calls->shard()->HasType(calls->type())) co_return Status{};
   const Layout layout = calls->layout();
   std::map<PartitionId, Forget> forgets;
   bool has_old = false;

@@ -12,7 +12,8 @@ namespace dynamo::table {
 Async<consistent::Reply> TableCalls::Run(consistent::Call call) {
   if (Status serving = shard_->CheckServing(); !serving) co_return Fail(std::move(serving.error()));
   // Shards adopt a topology one after the other.
-  if (!groups_->Has(kTablesType)) co_return Fail(Errc::kUnavailable, "the bucket type tables is being created");
+  if (!groups_->Has(type_)) co_return Fail(Errc::kUnavailable, "the bucket type " + type_ + " is being created");
+  call.group.type = type_;
   const TimePoint deadline = call.deadline = std::min(call.deadline, NewDeadline());
   if (shard_->Now() >= deadline) co_return Fail({Errc::kUnavailable, "the request has taken too long", Effect::kNone});
   const ShardIndex index = shard_->ShardOf(call.group.partition);
@@ -64,7 +65,7 @@ Async<Result<KeyLocks::Guard>> TableCalls::AwaitTurnIn(PartitionId partition, Ti
 }
 
 bool TableCalls::HasMajority(PartitionId partition) const {
-  const std::vector<NodeId>& owners = shard_->OwnersOf(partition, shard_->NOf({kTablesType, {}, {}}));
+  const std::vector<NodeId>& owners = shard_->OwnersOf(partition, shard_->NOf({type_, {}, {}}));
   const auto is_reached = [this](NodeId owner) {
     return shard_->IsUp(owner) || shard_->view()->reached_by_others.contains(owner);
   };

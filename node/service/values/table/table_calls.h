@@ -1,4 +1,4 @@
-// Sends the calls of tables from this shard to the leader of any partition.
+// Sends the calls of tables from this shard to the leader of any partition. The transactions of Redis use it, too.
 #pragma once
 
 #include <deque>
@@ -61,13 +61,15 @@ struct FenceAndPage {
 
 class TableCalls {
  public:
-  // Both outlive it.
-  TableCalls(LocalShard* shard, consistent::Groups* groups) : shard_(shard), groups_(groups) {}
+  // Both outlive it. `type`: the bucket type to which all calls go.
+  TableCalls(LocalShard* shard, consistent::Groups* groups, std::string_view type = kTablesType)
+      : shard_(shard), groups_(groups), type_(type) {}
   void Connect(std::function<TableCalls*(ShardIndex)> of_shard) { of_shard_ = std::move(of_shard); }
 
   LocalShard* shard() const { return shard_; }
+  const std::string& type() const { return type_; }
   Layout layout() const { return Layout(shard_->topology().partitions); }
-  std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({kTablesType, partition}); }
+  std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({type_, partition}); }
 
   Followers& followers() { return followers_; }
   // The log has passed these bytes. Tells the shards of the partitions that it has yet to finish.
@@ -126,6 +128,7 @@ class TableCalls {
 
   LocalShard* shard_;
   consistent::Groups* groups_;
+  std::string type_;
   std::function<TableCalls*(ShardIndex)> of_shard_;
   Followers followers_;
   Counter& paused_ms_ = shard_->env.metrics->counter(

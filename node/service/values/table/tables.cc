@@ -82,10 +82,13 @@ struct Tables::Parts {
 
 Tables::Tables(LocalShard* shard, consistent::Groups* groups)
     : shard_(shard), parts_(std::make_unique<Parts>(shard, groups)) {
-  groups->AddProcedure(consistent::ProcedureId::kTable,
-                       [this](const std::string& type, std::string_view arguments, consistent::View* view) {
-                         return type == kTablesType ? RunAsLeader(arguments, view) : Fail(MalformedRecord());
-                       });
+  groups->AddProcedure(consistent::ProcedureId::kTable, [this](const std::string& type, std::string_view arguments,
+                                                               consistent::View* view) {
+    if (type == kTablesType) return RunAsLeader(arguments, view);
+    // The calls on the statuses and locks of the transactions of Redis.
+    Surroundings surroundings{parts_->calls.layout()};
+    return IsTypeOfRedis(type) ? RunProcedure(arguments, view, &surroundings) : Fail(MalformedRecord());
+  });
   groups->AddProcedure(consistent::ProcedureId::kTableSize,
                        [this](const std::string&, std::string_view question, consistent::View*) {
                          return parts_->sizes.Answer(question);
@@ -125,7 +128,7 @@ void Tables::OnView() {
 }
 
 void Tables::OnObjectWritten(const PlacedKey& key) {
-  if (started_ && IsOrdered(key.key)) parts_->floors.OnObjectWritten(key);
+  if (started_ && IsOrdered(key.key) && key.key.type == kTablesType) parts_->floors.OnObjectWritten(key);
 }
 
 bool Tables::Leads(const PlacedKey& key) const {

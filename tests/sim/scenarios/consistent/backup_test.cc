@@ -114,6 +114,26 @@ TEST(ConsistentBackup, IsRestoredWhileALeaderFails) {
   EXPECT_FALSE(cluster.Put(2, Seat(2), "late", outdated));
 }
 
+TEST(ConsistentBackup, HasADividedRedisKeyAsOneObject) {
+  ConsistentCluster cluster;
+  RedisConnection client(&cluster, 0, Rng(1));
+  const auto last_reply = [&](std::vector<redis::Command> commands) {
+    return Must(cluster.Await(client.Send(std::move(commands), 20s))).back();
+  };
+  redis::Command fill{"hset", "hash"};
+  for (int field = 0; field < 2000; ++field) fill.insert(fill.end(), 2, std::to_string(field));
+  const redis::Reply fields = last_reply({fill, {"mset", "a", "1", "b", "2"}, {"hgetall", "hash"}});
+  const BackupContent backup =
+      AwaitWholeBackup(cluster, 1, StartJob(cluster, 1, JobOf(BackupJob::Kind::kCreate, "monday")));
+  EXPECT_EQ(backup.objects.size(), 3u);
+  EXPECT_EQ(RunJob(cluster, 1, JobOf(BackupJob::Kind::kVerify, "monday")).state, BackupProgress::State::kDone);
+  last_reply({{"del", "hash"}});
+  cluster.RunFor(1s);
+  EXPECT_THAT(RunJob(cluster, 1, JobOf(BackupJob::Kind::kRestore, "monday")).gaps, ::testing::IsEmpty());
+  EXPECT_EQ(last_reply({{"hgetall", "hash"}}), fields);
+  EXPECT_NE(last_reply({{"hscan", "hash", "0"}}).items().front().text, "0");
+}
+
 TEST(ConsistentBackup, RestoresTheLargestValue) {
   ConsistentCluster cluster;
   const std::string value(consistent::kValueBytesMax, 'v');

@@ -7,9 +7,7 @@
 
 #include "node/core/consistent/carried_receipts.h"
 #include "node/core/redis/key_name.h"
-#include "tests/sim/cluster/redis_connection.h"
-#include "tests/sim/scenarios/consistent/consistent_cluster.h"
-#include "tests/unit/core/redis/redis_testing.h"
+#include "tests/sim/scenarios/consistent/consistent_redis.h"
 
 namespace dynamo::sim {
 namespace {
@@ -17,32 +15,6 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
-
-class ConsistentRedis : public ::testing::Test {
- protected:
-  ConsistentRedis() {
-    for (size_t node = 0; node < cluster_.size(); ++node) clients_.emplace_back(&cluster_, node, Rng(node));
-  }
-
-  // The reply to the last command.
-  std::string Do(size_t node, std::vector<redis::Command> commands) {
-    return redis::RespOf({Must(cluster_.Await(clients_[node].Send(std::move(commands), 20s))).back()});
-  }
-
-  // All nodes get the commands at the same time. Returns their replies to the last command.
-  std::multiset<std::string> Race(const std::vector<redis::Command>& commands) {
-    std::vector<Answer<Result<std::vector<redis::Reply>>>> answers;
-    answers.reserve(clients_.size());
-    for (RedisConnection& client : clients_) answers.push_back(cluster_.Begin(client.Send(commands, 20s)));
-    cluster_.RunFor(2s);
-    std::multiset<std::string> replies;
-    for (const auto& answer : answers) replies.insert(redis::RespOf({Must(answer->value()).back()}));
-    return replies;
-  }
-
-  ConsistentCluster cluster_;
-  std::deque<RedisConnection> clients_;
-};
 
 TEST_F(ConsistentRedis, GivesEachNumberAndEachLockOnce) {
   EXPECT_THAT(Race({{"incr", "n"}}), ::testing::ElementsAre(":1\r\n", ":2\r\n", ":3\r\n", ":4\r\n", ":5\r\n"));
@@ -63,7 +35,7 @@ TEST_F(ConsistentRedis, RunsATransactionOrScriptOfOneHashTagAsOneStep) {
             5u);
   const std::string script = "return redis.call('incr', KEYS[1]) + redis.call('decr', KEYS[2])";
   EXPECT_EQ(Race({{"eval", script, "2", "{t}a", "{t}b"}}).count(":0\r\n"), 5u);
-  EXPECT_THAT(Do(0, {{"eval", script, "2", "a", "b"}}), StartsWith("-CROSSSLOT"));
+  EXPECT_EQ(Race({{"eval", script, "2", "a", "b"}}).count(":0\r\n"), 5u);
   EXPECT_EQ(Do(0, {{"mset", "a", "1", "b", "2"}, {"exists", "a", "b"}}), ":2\r\n");
 }
 
@@ -174,21 +146,21 @@ TEST_F(ConsistentRedis, WatchesAKeyThatComesAndGoesInOneStep) {
 
 TEST_F(ConsistentRedis, NamesTheLimitThatARequestExceeds) {
   redis::Command add{"sadd", "{t}large"};
-  for (int element = 0; element < 50'000; ++element) add.push_back(std::to_string(element));
-  EXPECT_EQ(Do(0, {add}), ":50000\r\n");
-  EXPECT_THAT(Do(0, {{"sadd", "{t}large", "more"}}), HasSubstr("at most 50000 elements"));
-  EXPECT_THAT(Do(0, {{"copy", "{t}large", "{t}copy"}}), HasSubstr("at most 50000 elements"));
+  for (int element = 0; element < 150'000; ++element) add.push_back(std::to_string(element));
+  EXPECT_EQ(Do(0, {add}), ":150000\r\n");
+  EXPECT_THAT(Do(0, {{"sadd", "{t}large", "more"}}), HasSubstr("at most 150000 elements"));
+  EXPECT_THAT(Do(0, {{"copy", "{t}large", "{t}copy"}}), HasSubstr("at most 150000 elements"));
   const redis::Command there{"rename", "{t}large", "{t}other"}, back{"rename", "{t}other", "{t}large"};
-  EXPECT_THAT(Do(0, {{"multi"}, there, back, there, back, {"exec"}}), HasSubstr("more than 16777216 bytes"));
-  EXPECT_THAT(Do(0, {{"multi"}, {"del", "{t}large", "{t}a"}, add, {"del", "{t}large"}, add, add, {"exec"}}),
+  EXPECT_THAT(Do(0, {{"multi"}, there, back, {"exec"}}), HasSubstr("more than 16777216 bytes"));
+  EXPECT_THAT(Do(0, {{"multi"}, {"del", "{t}large", "{t}a"}, add, {"sadd", "{t}large", "0"}, {"exec"}}),
               HasSubstr("100000 elements or more"));
-  EXPECT_THAT(Do(0, {{"multi"}, add, add, add, add, {"exec"}}), HasSubstr("at most 160000 words"));
+  EXPECT_THAT(Do(0, {{"multi"}, add, add, {"exec"}}), HasSubstr("at most 160000 words"));
   redis::Command of_one_set(100, "{t}large");
   of_one_set[0] = "sdiff";
   EXPECT_EQ(Do(0, {of_one_set}), "*0\r\n");
   EXPECT_EQ(Do(0, {there, back}), "+OK\r\n");
   EXPECT_EQ(Do(0, {{"sadd", "{t}small", "more"}}), ":1\r\n");
-  EXPECT_THAT(Do(0, {{"sunion", "{t}large", "{t}small"}}), HasSubstr("at most 50000 elements"));
+  EXPECT_THAT(Do(0, {{"eval", "return 1", "2", "{t}large", "{t}small"}}), HasSubstr("at most 150000 elements"));
   const std::string script = "redis.call('set', KEYS[1], 1) return redis.call('setrange', KEYS[2], 9000000, 'x')";
   EXPECT_THAT(Do(0, {{"eval", script, "2", "{t}a", "{t}b"}}), HasSubstr("maximum allowed size"));
   const std::string catching = "redis.call('set', KEYS[1], 1) redis.pcall('setrange', KEYS[2], 9000000, 'x') return 1";
@@ -196,6 +168,9 @@ TEST_F(ConsistentRedis, NamesTheLimitThatARequestExceeds) {
   EXPECT_EQ(Do(0, {{"exists", "{t}a"}}), ":0\r\n");
   redis::Command get_all{"mget"};
   for (int key = 0; key < 2000; ++key) get_all.push_back(std::string(1000, 'k') + "{t}" + std::to_string(key));
+  EXPECT_THAT(Do(0, {get_all}), StartsWith("*2000\r\n"));
+  get_all.insert(get_all.begin() + 1, {"return 1", "2000"});
+  get_all.front() = "eval";
   EXPECT_THAT(Do(0, {get_all}), HasSubstr("at most 1048576 bytes"));
 }
 
@@ -236,6 +211,27 @@ TEST_F(ConsistentRedis, DoesNotListOrFlushWithoutAMajority) {
   cluster_.RunFor(10s);
   EXPECT_THAT(Do(walk[2], {{"keys", "*"}}), HasSubstr("no majority"));
   EXPECT_THAT(Do(walk[2], {{"flushdb"}}), HasSubstr("no majority"));
+}
+
+TEST(FirstRedisCommand, CreatesAConsistentDatabaseButInfoDoesNot) {
+  TestCluster cluster(Nodes(3));
+  std::deque<RedisConnection> clients;
+  for (size_t node = 0; node < 6; ++node) clients.emplace_back(&cluster, node % 3, Rng(node));
+  const redis::Reply info = Must(cluster.Await(clients[0].Send({{"ping"}, {"info"}}, 20s))).back();
+  EXPECT_THAT(info.text(), ::testing::Not(HasSubstr("keyspace_count_failed")));
+  EXPECT_EQ(ShardOf(cluster, 0).context().topology().FindType("redis"), nullptr);
+
+  std::vector<Answer<Result<std::vector<redis::Reply>>>> answers;
+  answers.reserve(clients.size());
+  for (RedisConnection& client : clients)
+    answers.push_back(cluster.Begin(client.Send({{"msetnx", "a", "1", "b", "2"}}, 20s)));
+  cluster.RunFor(10s);
+  std::multiset<std::string> replies;
+  for (const auto& answer : answers) replies.insert(redis::RespOf(Must(answer->value())));
+  EXPECT_THAT(replies, ::testing::ElementsAre(":0\r\n", ":0\r\n", ":0\r\n", ":0\r\n", ":0\r\n", ":1\r\n"));
+  const BucketType type = *ShardOf(cluster, 0).context().topology().FindType("redis");
+  EXPECT_TRUE(type.consistent());
+  EXPECT_EQ(type.n_val, 3u);
 }
 
 TEST(RedisOfBothKinds, HasConsistentDatabasesFrom100On) {

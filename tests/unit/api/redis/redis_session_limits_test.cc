@@ -195,18 +195,45 @@ struct ListingAfterALook : ListingHandler {
   int pages = 0;
 };
 
-TEST_F(RedisSessionTest, AFlushEndsOnceItsClientHasGivenUp) {
-  for (const int closes_at_page : {0, 2}) {
+TEST_F(RedisSessionTest, AFlushWaitsForALockedKeyAndGoesOnIfItStaysLocked) {
+  for (const int refusals : {2, 100}) {
     ListingAfterALook listing(&scope_);
     env_.listings = &listing;
-    redis_.steps.clear();
+    int steps = 0;
+    redis_.before_step = [&](const std::string& /*name*/) {
+      return ++steps <= refusals ? Fail(Errc::kOverloaded, "locked") : Status();
+    };
     const auto has_gone = [&] {
       listing.looked.Set();
-      return listing.pages >= closes_at_page;
+      return false;
     };
     session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer{"", false, has_gone});
-    EXPECT_THAT(Ask("FLUSHDB\r\n"), StartsWith(closes_at_page == 0 ? "+OK" : "-ERR some of the keys may be deleted"));
-    EXPECT_EQ(redis_.steps.size(), closes_at_page == 0 ? 3u : 1u);
+    EXPECT_THAT(Ask("FLUSHDB\r\n"), StartsWith(refusals == 2 ? "+OK" : "-ERR some of the keys may be deleted"));
+    EXPECT_EQ(listing.pages, 3);
+  }
+}
+
+TEST_F(RedisSessionTest, AFlushRunsToItsEndButKeepsWhatIsWrittenAfterItsClientHasGivenUp) {
+  for (const bool is_written_again : {false, true}) {
+    ListingAfterALook listing(&scope_);
+    env_.listings = &listing;
+    redis::KeyCopy& key = redis_.CopyOf(redis::ObjectOf(0, "k"));
+    redis_.steps.clear();
+    redis_.before_step = [&](const std::string& /*name*/) {
+      // Each page has another key, under the same name.
+      if (!is_written_again) key = {.actor = {1}, .now = redis_.true_time - 1'000'000};
+      key.Do({{"set", "k", "value"}});
+      return Status();
+    };
+    const auto has_gone = [&] {
+      listing.looked.Set();
+      return listing.pages >= 2;
+    };
+    session_ = std::make_unique<RedisSession>(&env_, &shard_, RedisPeer{"", false, has_gone});
+    key.now = redis_.true_time;
+    EXPECT_EQ(Ask("FLUSHDB\r\n"), "+OK\r\n");
+    EXPECT_EQ(redis_.steps.size(), 3u);
+    EXPECT_EQ(key.Get(), is_written_again ? "$5\r\nvalue\r\n" : "$-1\r\n");
   }
 }
 

@@ -151,6 +151,18 @@ TEST(WantedN, SurvivesTheEncodingAndSoDoesItsAbsence) {
   }
 }
 
+TEST(TransactionsOfAType, AreAddedToATypeThatExistsAndNeedTheNewFormat) {
+  const Topology before = After(ClusterOf(3), CreateBucketType{"redis", {ConflictPolicy::kConsistent}});
+  EXPECT_FALSE(before.NeedsFormat10());
+  const Topology after =
+      After(before, CreateBucketType{"redis", {.policy = ConflictPolicy::kConsistent, .has_transactions = true}});
+  EXPECT_TRUE(after.types.at("redis").has_transactions);
+  EXPECT_TRUE(after.NeedsFormat10());
+  EXPECT_EQ(DecodeTopology(EncodeTopology(after)), after);
+  EXPECT_FALSE(
+      ApplyChange(after, {"again", {}, CreateBucketType{"redis", {ConflictPolicy::kConsistent}}}).value().next);
+}
+
 TEST(TypeDeletion, SurvivesTheEncodingAndLetsTheSameOperationCreateTheTypeAgain) {
   const TopologyChange create{"create-carts", {}, CreateBucketType{"carts", {}}};
   const Topology created = ApplyChange(ClusterOf(3), create).value().next.value();
