@@ -22,7 +22,8 @@ constexpr int64_t kConsistentCopiesMax = 7;
 
 std::string CommandFor(const StoredType& type) {
   std::string command = "dynamoctl type create " + LineText(type.name);
-  if (type.consistent || type.name == redis::kConsistentBucketType) {
+  const bool is_unknown_redis = type.name == redis::kBucketType && type.n_val == 0;
+  if (type.consistent || type.name == redis::kConsistentBucketType || is_unknown_redis) {
     // A source with fewer copies may only have had few members.
     const bool keeps_n = type.n_val > kUsualCopies && type.n_val % 2 == 1 && type.n_val <= kConsistentCopiesMax;
     return command + " --policy consistent" + (keeps_n ? fmt::format(" --n {}", type.n_val) : "");

@@ -209,6 +209,8 @@ class CommandsRun {
     uint64_t elements = 0;
     keys_.reserve(view_->names().size());
     for (const consistent::KeyName& name : view_->names()) {
+      for (const Sibling& sibling : view_->Get(keys_.size()).siblings)
+        last_write_time_ = std::max(last_write_time_, sibling.last_modified_us);
       consistent::StoredRedisKey stored(view_, keys_.size(), shard_->topology().partitions);
       if (stored.is_divided()) stored.Choose(needed.Of(name), request.seed);
       elements += stored.ElementsToRead();
@@ -285,6 +287,7 @@ class CommandsRun {
     if (is_piece) {
       out.U64(VersionsOfKeys());
       out.Varint(view_->now());
+      out.Varint(last_write_time_);
       out.Varint(first_expiry_ms_);
     }
     out.Raw(*EncodeForwardReply(reply));
@@ -305,6 +308,7 @@ class CommandsRun {
   const bool divides_;
   std::vector<Key> keys_;  // By their place in the call.
   redis::NamedKeys named_;
+  WallMicros last_write_time_ = 0;
   uint64_t first_expiry_ms_ = 0;
 };
 
@@ -343,6 +347,7 @@ Result<CommandsOutcome> OutcomeOfCommands(const CommandsRequest& request, std::s
   if (kind == kOfUnchangedPiece || kind == kOfChangedPiece) {
     outcome.versions = in.U64();
     outcome.leader_time = in.Varint();
+    outcome.last_write_time = in.Varint();
     outcome.first_expiry_ms = in.Varint();
   }
   Result<peer::Response> response = ParseResponse(in.Raw(in.remaining()));

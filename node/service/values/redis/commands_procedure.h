@@ -43,7 +43,8 @@ struct CommandsOutcome {
   // These are only set for a piece.
   uint64_t versions = 0;  // Differs after each change of one of the keys.
   WallMicros leader_time = 0;
-  uint64_t first_expiry_ms = 0;  // Of the values that the commands have found or written. 0: none expires.
+  WallMicros last_write_time = 0;  // Of the keys, before the commands.
+  uint64_t first_expiry_ms = 0;    // Of the values that the commands have found or written. 0: none expires.
 };
 // `encoded`: a reply other than kNotAdmitted.
 Result<CommandsOutcome> OutcomeOfCommands(const CommandsRequest& request, std::string_view encoded);

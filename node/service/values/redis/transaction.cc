@@ -205,11 +205,16 @@ class RedisAttempt {
   }
 
   // All pieces have run at the time of the first one. Until a later one was locked, one of its values may have expired,
-  // and then those of the other pieces with that expiry must be gone, too.
+  // and then those of the other pieces with that expiry must be gone, too. Or another client may have written it, whose
+  // expiry must not be replaced by one that counts from an earlier time.
   Async<> CatchUpWithExpiries() {
     if (MustEnd()) co_return;
     const WallMicros latest = LatestTime();
-    const bool is_outdated = std::ranges::any_of(pieces_, [&](const auto& piece) { return piece.HasExpiryBy(latest); });
+    const auto has_expiry = [](const PieceState& piece) { return piece.outcome.first_expiry_ms != 0; };
+    const bool counts_time = !plan_.is_gathered() && std::ranges::any_of(pieces_, has_expiry);
+    const bool is_outdated = std::ranges::any_of(pieces_, [&](const PieceState& piece) {
+      return piece.HasExpiryBy(latest) || (counts_time && piece.outcome.last_write_time > time_);
+    });
     // The commands of a gathered transaction are still to run.
     if (is_outdated || plan_.is_gathered()) time_ = latest;
     if (is_outdated) co_await AskAll(PlacesBetween(0, pieces_.size()), Ask::kLockOrWait);

@@ -14,7 +14,9 @@ namespace dynamo {
 namespace {
 
 constexpr size_t kWaitingTransactionsMax = 4096;
-constexpr size_t kKeysOfABatchMax = 512, kWordBytesOfABatchMax = 256u << 10;
+// Of the size of a batch.
+constexpr size_t kDivisorAfterAFailure = 4;
+constexpr size_t kKeysOfABatchMax = 512, kWordBytesOfABatchMax = 256u << 10, kReplyBytesOfABatchMax = 8u << 20;
 
 bool IsSelectCommand(const redis::Command& command) { return command.front() == "select"; }
 
@@ -27,10 +29,11 @@ bool WaitsForLocks(const CommandsRequest& request) {
          !std::ranges::all_of(request.commands, only_reads);
 }
 
-// A guard that fails would end the whole batch.
-bool HasGuards(const CommandsRequest& request) {
-  return std::ranges::any_of(request.commands, [](const auto& one) { return one.front() == redis::kUnchangedCommand; });
-}
+// The commands of a request from `begin` to before `end`.
+struct CommandRange {
+  size_t begin = 0, end = 0;
+  std::string database;  // At `begin`.
+};
 
 }  // namespace
 
@@ -39,54 +42,83 @@ struct TransactionQueue::Member {
       : request(std::move(given)),
         deadline(until),
         is_gathered(std::ranges::any_of(request.commands, redis::NeedsSeveralValues)),
-        runs_alone(HasGuards(request)),
         reply(scope) {
-    const uint64_t of_type = HashOf(request.key.type).low;
-    for (const Bytes& name : request.named_keys) keys.push_back(HashOf(name, of_type).low);
-    for (const redis::Command& command : request.commands) {
+    // Keys in further databases count as those of the first one.
+    const uint64_t of_database = HashOf(request.key.bucket, HashOf(request.key.type).low).low;
+    for (const Bytes& name : request.named_keys) keys.push_back(HashOf(name, of_database).low);
+    std::string database = std::to_string(redis::DatabaseIn(request.key.type, request.key.bucket).value_or(0));
+    guards = {0, 0, database};
+    others = {0, request.commands.size(), database};
+    for (size_t place = 0; place < request.commands.size(); ++place) {
+      const redis::Command& command = request.commands[place];
       for (const Bytes& word : command) word_bytes += word.size();
+      if (IsSelectCommand(command)) database = command[1];
+      if (command.front() != redis::kUnchangedCommand) continue;
+      guarded_keys.insert(HashOf(redis::ObjectOf(0, command[1]).key, of_database).low);
+      guards.end = others.begin = place + 1;
+      others.database = database;
     }
   }
 
   bool MayJoin(const Batch& batch) const {
     const Member& first = *batch.front();
     // In a gathered transaction, the commands of the others would read their keys whole.
-    if (runs_alone || first.runs_alone || is_gathered != first.is_gathered) return false;
-    if (request.key.type != first.request.key.type) return false;
+    if (is_gathered != first.is_gathered || request.key.type != first.request.key.type) return false;
+    if (request.key.bucket != first.request.key.bucket) return false;
     if (request.protocol != first.request.protocol || request.denied != first.request.denied) return false;
-    size_t all_keys = keys.size(), all_bytes = word_bytes;
+    if (batch.size() >= std::min(batch_size_max, first.batch_size_max)) return false;
+    size_t all_keys = keys.size(), all_words = word_bytes, all_replies = request.reply_bytes_max;
     for (const MemberPtr& member : batch) {
       all_keys += member->keys.size();
-      all_bytes += member->word_bytes;
+      all_words += member->word_bytes;
+      all_replies += member->request.reply_bytes_max;
     }
-    return all_keys <= kKeysOfABatchMax && all_bytes <= kWordBytesOfABatchMax;
+    return all_keys <= kKeysOfABatchMax && all_words <= kWordBytesOfABatchMax && all_replies <= kReplyBytesOfABatchMax;
   }
 
-  // The commands of each member follow a SELECT of its database.
+  // The guards of all members come first. Each range follows a SELECT.
   static CommandsRequest RequestOf(const Batch& batch) {
     const CommandsRequest& first = batch.front()->request;
     CommandsRequest all{.key = first.key, .commands = {}, .protocol = first.protocol, .options = first.options};
     all.denied = first.denied;
     all.seed = first.seed;
-    for (const MemberPtr& member : batch) {
-      const CommandsRequest& one = member->request;
-      all.commands.push_back({"select", std::to_string(redis::DatabaseIn(one.key.type, one.key.bucket).value_or(0))});
-      all.commands.insert(all.commands.end(), one.commands.begin(), one.commands.end());
-      all.reply_bytes_max += one.reply_bytes_max;
+    for (const auto range_of : {&Member::guards, &Member::others}) {
+      for (const MemberPtr& member : batch) {
+        const CommandRange& range = *member.*range_of;
+        all.commands.push_back({"select", range.database});
+        for (size_t place = range.begin; place < range.end; ++place)
+          all.commands.push_back(member->request.commands[place]);
+      }
     }
+    for (const MemberPtr& member : batch) all.reply_bytes_max += member->request.reply_bytes_max;
     return all;
   }
 
   static void HandOut(CommandsReply all, const Batch& batch) {
     auto next = std::make_move_iterator(all.replies.begin());
+    std::vector<std::vector<redis::Reply>> replies(batch.size());
+    for (const auto range_of : {&Member::guards, &Member::others}) {
+      for (size_t place = 0; place < batch.size(); ++place) {
+        const CommandRange& range = *batch[place].*range_of;
+        const auto begin = next + 1;
+        next = begin + static_cast<ptrdiff_t>(range.end - range.begin);
+        replies[place].insert(replies[place].end(), begin, next);
+      }
+    }
+    for (size_t place = 0; place < batch.size(); ++place) {
+      batch[place]->reply(CommandsReply{.replies = std::move(replies[place]),
+                                        .copies = all.copies,
+                                        .unknown = std::exchange(all.unknown, {}),
+                                        .protocol = all.protocol,
+                                        .value_bytes = all.value_bytes / batch.size()});
+    }
+  }
+
+  // Whose replies are long is not known, so each member gets room for its share, and asks again.
+  static void HandOutWithheld(size_t bytes, const Batch& batch) {
     for (const MemberPtr& member : batch) {
-      const auto begin = next + 1;
-      next = begin + std::ssize(member->request.commands);
-      member->reply(CommandsReply{.replies = {begin, next},
-                                  .copies = all.copies,
-                                  .unknown = std::exchange(all.unknown, {}),
-                                  .protocol = all.protocol,
-                                  .value_bytes = all.value_bytes / batch.size()});
+      const size_t share = std::max(bytes / batch.size(), member->request.reply_bytes_max) + 1;
+      member->reply(CommandsReply{.replies = {}, .withheld_bytes = share});
     }
   }
 
@@ -94,10 +126,13 @@ struct TransactionQueue::Member {
 
   CommandsRequest request;
   TimePoint deadline;
-  bool is_gathered, runs_alone;
+  bool is_gathered;
   Awaited<Result<CommandsReply>> reply;
   std::vector<uint64_t> keys;
+  std::set<uint64_t> guarded_keys;
+  CommandRange guards, others;
   size_t word_bytes = 0;
+  size_t batch_size_max = SIZE_MAX;
   State state = State::kWaiting;
 };
 
@@ -138,6 +173,8 @@ void TransactionQueue::StartBatches() {
         if (running_keys_.contains(key) || reserved.contains(key)) return std::nullopt;
         continue;
       }
+      // Its guard would be checked before the commands of an earlier member.
+      if (member.guarded_keys.contains(key)) return std::nullopt;
       if (place != batches.size() && place != begun->second) return std::nullopt;
       place = begun->second;
     }
@@ -169,11 +206,12 @@ Async<> TransactionQueue::RunBatch(Batch batch) {
     for (const uint64_t key : member->keys) running_keys_.erase(key);
   }
 
-  const bool is_undone = all ? all->withheld_bytes != 0 : all.error().effect == Effect::kNone;
-  if (is_undone && !is_alone) {
+  // After a failed guard all replies are null, even that to the first SELECT.
+  const bool fails_guard = all && !all->replies.empty() && all->replies.front() != redis::Reply::Ok();
+  if (!is_alone && (fails_guard || (!all && all.error().effect == Effect::kNone))) {
     // The cause may concern only one of them.
     for (const MemberPtr& member : batch) {
-      member->runs_alone = true;
+      if (!fails_guard || !member->guarded_keys.empty()) member->batch_size_max = batch.size() / kDivisorAfterAFailure;
       member->state = Member::State::kWaiting;
     }
     waiting_.insert(waiting_.begin(), batch.begin(), batch.end());
@@ -182,6 +220,8 @@ Async<> TransactionQueue::RunBatch(Batch batch) {
   for (const MemberPtr& member : batch) Forget(*member);
   if (is_alone) {
     batch.front()->reply(std::move(all));
+  } else if (all && all->withheld_bytes != 0) {
+    Member::HandOutWithheld(all->withheld_bytes, batch);
   } else if (all) {
     Member::HandOut(*std::move(all), batch);
   } else {

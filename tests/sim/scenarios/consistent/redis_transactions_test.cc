@@ -118,6 +118,30 @@ TEST_F(RedisTransaction, LocksABusyKeyOnceForManyClients) {
   EXPECT_LT(StepsDecided() - steps_before, kClients / 2);
 }
 
+TEST_F(RedisTransaction, BatchesTransactionsWithWatchedKeysAndLongReplies) {
+  constexpr size_t kClients = 100;
+  const std::string value(100'000, 'v');
+  Do(0, {{"mset", a_, "0", b_, value}});
+  std::deque<RedisConnection> clients;
+  for (size_t client = 0; client < kClients; ++client) {
+    const std::string own = fmt::format("{{{}}}{}", c_, client);
+    Must(cluster_.Await(clients.emplace_back(&cluster_, 0, Rng(client)).Send({{"watch", own}}, kReplyMax)));
+    if (client == 50) Do(1, {{"set", own, "changed"}});
+  }
+  const uint64_t steps_before = StepsDecided();
+  std::vector<Answer<Result<std::vector<redis::Reply>>>> answers;
+  answers.reserve(kClients);
+  for (RedisConnection& client : clients)
+    answers.push_back(cluster_.Begin(client.Send({{"multi"}, {"incr", a_}, {"get", b_}, {"exec"}}, kReplyMax)));
+  cluster_.RunFor(6s);
+  for (size_t client = 0; client < kClients; ++client) {
+    const std::string reply = redis::RespOf({Must(answers[client]->value()).back()});
+    EXPECT_TRUE(reply.ends_with(client == 50 ? "*-1\r\n" : value + "\r\n")) << client << ": " << reply.substr(0, 200);
+  }
+  EXPECT_LT(StepsDecided() - steps_before, 3 * kClients);
+  EXPECT_EQ(Do(1, {{"get", a_}}), "$2\r\n99\r\n");
+}
+
 TEST_F(RedisTransaction, AScriptAtItsLimitFailsNoOtherOfItsBatch) {
   const std::string count = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";
   std::deque<RedisConnection> clients;
@@ -157,6 +181,29 @@ TEST_F(RedisTransaction, KeysThatGetOneExpiryAreSeenToExpireTogether) {
       seen = Do(round % cluster_.size(), readers[round % readers.size()]);
     } while (seen.ends_with(":3\r\n"));
     ASSERT_THAT(seen, ::testing::EndsWith(":0\r\n")) << "round " << round;
+  }
+}
+
+TEST_F(RedisTransaction, ARenewalNeverShortensTheTimeToLive) {
+  Do(0, {{"set", c_, "v", "ex", "60"}});
+  std::deque<RedisConnection> clients;
+  std::vector<Answer<Result<std::vector<redis::Reply>>>> answers;
+  for (size_t client = 0; client < 50; ++client) {
+    const std::vector<redis::Command> renewal{{"multi"},           {"incr", KeyOf(client % 5)},
+                                              {"pexpiretime", c_}, {"expire", c_, "60"},
+                                              {"pexpiretime", c_}, {"exec"}};
+    answers.push_back(
+        cluster_.Begin(clients.emplace_back(&cluster_, client % 5, Rng(client)).Send(renewal, kReplyMax)));
+    cluster_.RunFor(2ms);
+  }
+  cluster_.RunFor(3s);
+  for (const auto& answer : answers) {
+    const redis::Reply reply = Must(answer->value()).back();
+    redis::ReplyView items = reply.view();
+    items.TakeItem();
+    const int64_t before = redis::Reply(items.TakeItem()).number();
+    items.TakeItem();
+    EXPECT_GE(redis::Reply(items.TakeItem()).number(), before);
   }
 }
 

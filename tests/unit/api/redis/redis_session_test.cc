@@ -363,9 +363,9 @@ TEST_F(RedisSessionTest, ACopyHoldsItsTargetWhileItReadsTheSource) {
   EXPECT_THAT(redis_.steps, ElementsAre("b:hold", "a:4", "b:2", "b:release"));
 }
 
-TEST_F(RedisSessionTest, AHoldDoesNotUndoWhatAScriptHasWrittenBeforeItsLimit) {
+TEST_F(RedisSessionTest, AScriptAtItsLimitChangesNothingUnderAHold) {
   Ask("SET a old\r\nMULTI\r\nRENAME a k\r\nEVAL \"redis.call('set', KEYS[1], 'half') while 1 do end\" 1 k\r\nEXEC\r\n");
-  EXPECT_EQ(Ask("GET k\r\n"), "$4\r\nhalf\r\n");
+  EXPECT_EQ(Ask("GET k\r\n"), "$3\r\nold\r\n");
 }
 
 TEST_F(RedisSessionTest, VerbatimStringsAndBigNumbersHaveTypesOnlyInResp3) {

@@ -66,16 +66,15 @@ std::string AddInScript(KeyCopy* copy, const std::string& add, const std::string
   const std::string text =
       "local t = {} for n = 0, ARGV[1] - 1, 1000 do for i = n + 1, n + 1000 do t[i - n] = " + word +
       " end redis.call('" + add + "', 'k', unpack(t)) end";
-  return copy->Do({{std::string(kScriptCommand), "k", text, words}});
+  const Result<Results> ran = copy->Run({{std::string(kScriptCommand), "k", text, words}});
+  return ran ? RespOf(ran->replies) : ran.error().message;
 }
 
 TEST(RedisScript, AddsALimitedNumberOfFields) {
   for (const std::string add : {"sadd", "hset"}) {
     KeyCopy copy{.actor = {1}, .value_bytes_max = 50u << 20};
     EXPECT_NE(AddInScript(&copy, add, "i", "1e9").find("the limit is 170000"), std::string::npos) << add;
-    const int64_t fields = copy.Run({{add == "sadd" ? "scard" : "hlen", "k"}}).value().replies.at(0).number();
-    EXPECT_GT(fields, 170'000) << add;
-    EXPECT_LE(fields, 171'000) << add;
+    EXPECT_EQ(copy.Do({{"exists", "k"}}), ":0\r\n") << add;
   }
 }
 
@@ -165,9 +164,9 @@ TEST(RedisCommands, TheZerosOfSetrangeNeedRoom) {
 TEST(RedisScript, ManyScriptsOfOneStepShareALimit) {
   KeyCopy copy{{1}};
   const Command endless{std::string(kScriptCommand), "k", "redis.call('incr', 'k') while true do end"};
-  EXPECT_TRUE(copy.Do({endless}).find("too long") != std::string::npos);
+  EXPECT_NE(copy.Run({endless}).error().message.find("too long"), std::string::npos);
   EXPECT_EQ(copy.Run(std::vector(1000, endless)).error().code, Errc::kTooLarge);
-  EXPECT_EQ(copy.Get(), "$1\r\n1\r\n");
+  EXPECT_EQ(copy.Get(), "$-1\r\n");
 }
 
 }  // namespace
