@@ -169,7 +169,7 @@ Async<Result<CommandsReply>> RedisAtomicStep::Send(size_t reply_bytes_max) {
 
 std::optional<redis::Reply> RedisAtomicStep::Take(Result<CommandsReply> done) {
   if (!done) {
-    const redis::Reply error = (only_reads_ ? RedisErrorOfRead : RedisErrorOf)(done.error());
+    redis::Reply error = (only_reads_ ? RedisErrorOfRead : RedisErrorOf)(done.error());
     for (const auto& [request, place] : members_) request->reply = error;
     return error;
   }

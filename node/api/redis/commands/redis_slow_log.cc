@@ -22,7 +22,7 @@ Reply EntryOf(const usage::SlowRequest& request) {
   entry.Add(Reply::Integer(static_cast<int64_t>(request.number)));
   entry.Add(Reply::Integer(static_cast<int64_t>(request.ended / 1'000'000)));
   entry.Add(Reply::Integer(request.cost.latency.count()));
-  entry.Add(std::move(words));
+  entry.Add(words);
   entry.AddBulk("").AddBulk(request.user);
   return entry;
 }
