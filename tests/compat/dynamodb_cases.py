@@ -181,6 +181,15 @@ class Tables(unittest.TestCase):
             pages = self.node.pages("ExecuteStatement", Statement=select + order, Limit=limit)
             self.assertEqual("".join(item["p"]["S"] + item["s"]["N"] for page in pages for item in page["Items"]), wanted)
 
+    def test_a_select_by_the_whole_key_answers_as_its_page_does(self) -> None:
+        self.call("PutItem", Item=key() | {"m": {"M": {"n": {"N": "1"}}}, "long": {"S": '\\"' * 100_000}})
+        conditions = ("p = 'a' AND s = 0", "p = 'a' AND s = 1", "p = 'a' AND s = 0 AND m.n = 1", "p = 'a' AND s = 0 AND m.n = 2",
+                      "p = 'a' AND s = 0 AND s = 1", "p = 'a' AND s = '0'", "p = '' AND s = 0", "p IN ['a'] AND s = 0.0",
+                      "p = 'a' AND s = 0 OR m.n = 1", "p = 'a' AND s = 0 AND absent IS MISSING")  # fmt: skip
+        for columns, where in itertools.product(("*", "m.n, s", "absent"), conditions):
+            select = {"Statement": f"SELECT {columns} FROM {self.table} WHERE {where}", "ConsistentRead": True, "ReturnConsumedCapacity": "INDEXES"}
+            self.assertEqual(self.send("ExecuteStatement", **select), self.send("ExecuteStatement", **select, Limit=9), select["Statement"])
+
     def test_a_select_with_too_many_combinations_keeps_its_partition_keys(self) -> None:
         self.call("PutItem", Item=key(1))
         select = f"SELECT * FROM {self.table} WHERE p > '0' AND s IN {list(range(60))} AND p IN ['a', 'b'] ORDER BY p"

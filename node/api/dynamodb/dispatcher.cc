@@ -33,15 +33,22 @@ json::parse_options ParseOptions() {
   return options;
 }
 
+// The place of the quote that ends the text which begins at `begin`, or the size of `body`.
+size_t EndOfText(std::string_view body, size_t begin) {
+  for (size_t quote = body.find('"', begin); quote != std::string_view::npos; quote = body.find('"', quote + 1)) {
+    const size_t backslashes = quote - 1 - body.find_last_not_of('\\', quote - 1);
+    if (backslashes % 2 == 0) return quote;
+  }
+  return body.size();
+}
+
 // What the values of the JSON take in a tree and on the parser's stack, without their texts.
 size_t BytesOfTree(std::string_view body) {
   size_t marks = 0;
-  bool in_text = false;
   for (size_t i = 0; i < body.size(); ++i) {
     const char c = body[i];
-    if (c == '\\') ++i;
-    in_text ^= c == '"';
-    marks += !in_text && (c == ',' || c == ':' || c == '[');
+    if (c == '"') i = EndOfText(body, i + 1);
+    marks += c == ',' || c == ':' || c == '[';
   }
   return marks * 3 * sizeof(json::value);
 }

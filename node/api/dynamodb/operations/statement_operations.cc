@@ -127,6 +127,25 @@ struct StatementTotals {
   size_t answer_bytes = 0;
 };
 
+// Returns the row, if the item has one. The pointers outlive the call.
+Async<Result<std::optional<table::Item>>> SelectItem(Request* request, table::TableGet get, const Statement* select,
+                                                     StatementTotals* totals) {
+  Capacity* const capacity = &totals->figures.Of(select->table);
+  Result<table::Got> got = co_await GetAlone(request, std::move(get));
+  if (!got) co_return Fail(std::move(got.error()));
+  capacity->AddRead(table::ReadUnits(got->size), (*request)["ConsistentRead"].flag());
+  co_return SelectFrom(*select, &got->item, &totals->work).map([&got] { return std::move(got->item); });
+}
+
+// The answer to ExecuteStatement.
+std::string JsonOfRow(const Request& request, const Statement& statement, const std::optional<table::Item>& row,
+                      StatementTotals* totals) {
+  std::string out = R"({"Items":[)";
+  if (row) WriteItem(*row, &out);
+  totals->figures.Of(statement.table).Report(request, statement.table, &(out += ']'));
+  return std::move(out += '}');
+}
+
 // Returns what the statement selects or returns. The pointers outlive the call.
 Async<Result<std::optional<table::Item>>> RunOnItem(Request* request, const Statement* statement,
                                                     StatementTotals* totals) {
@@ -134,10 +153,7 @@ Async<Result<std::optional<table::Item>>> RunOnItem(Request* request, const Stat
   if (IsSelect(*statement)) {
     Result<table::TableGet> get = co_await PlanGet(request, statement);
     if (!get) co_return Fail(std::move(get.error()));
-    Result<table::Got> got = co_await GetAlone(request, *std::move(get));
-    if (!got) co_return Fail(std::move(got.error()));
-    capacity->AddRead(table::ReadUnits(got->size), (*request)["ConsistentRead"].flag());
-    co_return SelectFrom(*statement, &got->item, &totals->work).map([&got] { return std::move(got->item); });
+    co_return co_await SelectItem(request, *std::move(get), statement, totals);
   }
   Result<table::TableWrite> write = co_await PlanWrite(request, request->body, *statement);
   if (!write) co_return Fail(std::move(write.error()));
@@ -268,6 +284,14 @@ Async<Result<table::ItemPage>> ReadRanges(Request* request, table::TablePtr tabl
   co_return all;
 }
 
+// The key of the only item that a SELECT can find, since a Get costs half as much as a range. Empty: it needs a page.
+table::Item KeyOfOnlyItem(const Request& request, const table::Schema& schema, const Statement& select) {
+  if (request["Limit"] || request["NextToken"]) return {};
+  if (!select.index.empty() || !select.order.empty() || IsLong(select)) return {};
+  table::Item key = KeyOfWhere(schema, select.where).value_or("");
+  return !key.empty() && CheckKey(schema, key) ? key : table::Item();
+}
+
 Async<Answer> SelectPage(Request* request, Statement select) {
   const auto table = co_await OpenTableOf(request, select);
   if (!table) co_return Fail(table.error());
@@ -275,6 +299,13 @@ Async<Answer> SelectPage(Request* request, Statement select) {
   const Result<const table::Index*> index = select.index.empty() ? nullptr : IndexNamed(*request, schema, select.index);
   if (!index) co_return Fail(index.error());
   request->only_reads = true;
+  if (table::Item key = KeyOfOnlyItem(*request, schema, select); !key.empty()) {
+    StatementTotals totals{TableFigures(request)};
+    table::TableGet get{*table, std::move(key)};
+    const auto row = co_await SelectItem(request, std::move(get), &select, &totals);
+    if (!row) co_return Fail(row.error());
+    co_return JsonOfRow(*request, select, *row, &totals);
+  }
   if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
   const auto ranges = RangesOfSelect((*table)->layout, schema, *index, select);
   if (!ranges) co_return Fail(ranges.error());
@@ -330,10 +361,7 @@ Async<Answer> ExecuteStatement(Request* request) {
   StatementTotals totals{TableFigures(request)};
   const auto item = co_await RunOnItem(request, &*statement, &totals);
   if (!item) co_return Fail(item.error());
-  std::string out = R"({"Items":[)";
-  if (*item) WriteItem(**item, &out);
-  totals.figures.Of(statement->table).Report(*request, statement->table, &(out += ']'));
-  co_return std::move(out += '}');
+  co_return JsonOfRow(*request, *statement, *item, &totals);
 }
 
 Async<Answer> BatchExecuteStatement(Request* request) {
