@@ -404,8 +404,9 @@ Async<Result<size_t>> Leader::LoadOwn(LoadedObjects* loaded) {
     const Tenant tenant = shard_->env.scope->trace().tenant = queue_[count].tenant();
     const size_t bytes_before = loaded->bytes;
     Status read = co_await LoadObjects(group_, std::move(names), loaded);
-    if (read) names = group_->MissingKeysOf(queue_[count].call, loaded->objects);
-    if (read && !names.empty()) read = co_await LoadObjects(group_, std::move(names), loaded);
+    std::vector<KeyName> further;
+    if (read) further = group_->MissingKeysOf(queue_[count].call, loaded->objects);
+    if (!further.empty()) read = co_await LoadObjects(group_, std::move(further), loaded);
     if (read && queue_[count].call.has_range()) read = co_await LoadRange(count, loaded);
     waiting_.Charge(tenant, static_cast<int64_t>(loaded->bytes - bytes_before));
     if (read) {
