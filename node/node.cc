@@ -25,7 +25,7 @@ namespace {
 
 constexpr auto kPeerCloseTimeout = std::chrono::seconds(1);  // For peers to close their connections.
 constexpr auto kMembersUpTimeout = std::chrono::seconds(1);  // For gossip to find most members up.
-constexpr auto kVolumeCheckTimeout = std::chrono::milliseconds(1500);
+constexpr auto kShardsServeTimeout = std::chrono::milliseconds(1500);
 
 admin::Disk DiskOf(const StoreSpace& space) {
   return {space.capacity_bytes, space.free_bytes, space.reserve_bytes, space.data_bytes, space.read_only};
@@ -128,7 +128,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log, std::fu
   if (Status started = node->StartService(); !started) return Fail(std::move(started.error()));
   node->AcceptPeers();
   node->AwaitMembers();
-  node->AwaitVolumeCheck();
+  node->AwaitShards();
   node->AcceptClients();
   const Ports ports = node->ports();
   node->log_.Info("node_started name={} version={} shards={} address={} http={} pb={} peer={} admin={}",
@@ -416,13 +416,13 @@ void Node::AwaitMembers() {
 }
 
 // Until then the node would refuse its first clients. A node that has reached no member need not wait.
-void Node::AwaitVolumeCheck() {
-  auto checked = std::make_shared<std::promise<void>>();
-  shards_.front()->loop().Call([this, checked] {
-    if (service_->view()->up.size() == 1) return checked->set_value();
-    service_->OnVolumeChecked([checked] { checked->set_value(); });
+void Node::AwaitShards() {
+  auto ended = std::make_shared<std::promise<void>>();
+  shards_.front()->loop().Call([this, ended] {
+    if (service_->view()->up.size() == 1) return ended->set_value();
+    service_->OnStartEnded([ended] { ended->set_value(); });
   });
-  checked->get_future().wait_for(kVolumeCheckTimeout);
+  ended->get_future().wait_for(kShardsServeTimeout);
 }
 
 // Several clients of Redis Cluster read a new map only if a node refuses their connection.

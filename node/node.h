@@ -72,7 +72,7 @@ class Node {
   void SetCachesShrunk(bool shrunk);
   void AcceptPeers();
   void AwaitMembers();
-  void AwaitVolumeCheck();
+  void AwaitShards();
   void AcceptClients();
   Listener::Deliver UntilRemoved(Listener* listener, Listener::Deliver deliver);
   // Calls `begin` on every shard thread and waits until each shard has called `done`. False: the

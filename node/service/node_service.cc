@@ -86,6 +86,7 @@ struct NodeService::State {
   static Async<Status> CatchUpHere(State* state);
   Async<Result<uint64_t>> ChangeTopology(ShardIndex from, TopologyChange change);
   void OnVolumeState(VolumeCheck::State state);
+  void ReportEndOfStart();
   void OnMembershipRequest(NodeId from, const peer::Request& request, Responder respond);
   Async<Status> StartVolumeAndConsensus(StoredIdentity identity);
   TimePoint StartDeadline() const { return envs.front().clock->Now() + config.request_timeout_max; }
@@ -113,7 +114,7 @@ struct NodeService::State {
   std::unique_ptr<OwnershipChanges> ownership_changes;
   std::unique_ptr<Decommission> decommission;
   std::function<void()> restart = [] {};
-  std::function<void()> on_volume_checked;
+  std::function<void()> on_start_ended;
 };
 
 std::vector<std::unique_ptr<Shard>> NodeService::State::MakeShards() {
@@ -179,7 +180,12 @@ ShardReports NodeService::State::ReportsOf(ShardIndex index) {
   reports.on_hints = [this, index](std::vector<HintCount> counts) {
     OnShard0(index, [this, index, counts = std::move(counts)] { admin.OnHints(index, counts); });
   };
-  reports.on_serving = [this, index] { OnShard0(index, [this, index] { admin.OnServing(index); }); };
+  reports.on_serving = [this, index] {
+    OnShard0(index, [this, index] {
+      admin.OnServing(index);
+      ReportEndOfStart();
+    });
+  };
   reports.on_repair = [this, index](const RepairProgress& progress) {
     OnShard0(index, [this, index, progress] { admin.OnRepair(index, progress); });
   };
@@ -299,7 +305,12 @@ void NodeService::State::OnVolumeState(VolumeCheck::State state) {
     OnAllShards([](Shard* shard) { shard->OnRolledBack(); });
     if (config.rebuilds_volume) rebuild->Begin();
   }
-  if (on_volume_checked) std::exchange(on_volume_checked, nullptr)();
+  ReportEndOfStart();
+}
+
+// A shard serves only some time after the volume is confirmed, since it runs on its own thread and may still load.
+void NodeService::State::ReportEndOfStart() {
+  if (on_start_ended && !admin.Starting()) std::exchange(on_start_ended, nullptr)();
 }
 
 // Shards send reports only from here on, because membership must exist to receive them.
@@ -371,10 +382,10 @@ NodeService::~NodeService() = default;
 
 void NodeService::OnRestartWanted(std::function<void()> restart) { state_->restart = std::move(restart); }
 
-void NodeService::OnVolumeChecked(std::function<void()> done) {
-  const bool is_awaited = view()->topology != nullptr && state_->volume->state() == VolumeCheck::State::kUnconfirmed;
-  if (!is_awaited) return done();
-  state_->on_volume_checked = std::move(done);
+void NodeService::OnStartEnded(std::function<void()> done) {
+  if (view()->topology == nullptr) return done();
+  state_->on_start_ended = std::move(done);
+  state_->ReportEndOfStart();
 }
 
 Async<Status> NodeService::Start() { return state_->Start(); }

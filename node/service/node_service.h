@@ -70,9 +70,9 @@ class NodeService {
   ClusterViewPtr view() const;
   // Call after Start. Passes the current view to `subscriber`, then each new one.
   void OnView(std::function<void(ClusterViewPtr)> subscriber);
-  // Call after Start. Calls `done` once the members have confirmed the volume or proved a loss; at once without a
-  // cluster.
-  void OnVolumeChecked(std::function<void()> done);
+  // Call after Start. Calls `done` once every shard serves or the members have proved a loss of the volume; at once
+  // without a cluster.
+  void OnStartEnded(std::function<void()> done);
   // For tests of single parts.
   Shard& shard(ShardIndex index);
 

@@ -143,10 +143,9 @@ bool NodeAdmin::Ready() const {
 
 bool NodeAdmin::StorageFailed() const { return shards_->front()->context().env.storage->refuses_writes(); }
 
-bool NodeAdmin::Serving() const {
-  return CurrentTopology() != nullptr && !rolled_back_ && !Removed() &&
-         std::all_of(serving_.begin(), serving_.end(), [](bool serving) { return serving; });
-}
+bool NodeAdmin::Serving() const { return CurrentTopology() != nullptr && !rolled_back_ && !Removed() && !Starting(); }
+
+bool NodeAdmin::Starting() const { return !rolled_back_ && std::ranges::count(serving_, false) > 0; }
 
 bool NodeAdmin::Intact() const { return Serving() && !StorageFailed() && with_lost_objects_.empty(); }
 

@@ -32,6 +32,8 @@ class NodeAdmin : public AdminHandler {
   // Reports of the shards, on shard 0's thread.
   void OnServing(ShardIndex shard) { serving_[shard] = true; }
   void OnRolledBack() { rolled_back_ = true; }
+  // Whether a shard does not serve yet, but will.
+  bool Starting() const;
   void OnTopology();
   void OnLostObjects(ShardIndex shard, bool lacks);
   void OnRepair(ShardIndex shard, const RepairProgress& progress);
