@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kBetweenShrinkings{1}, kShrunkFor{10};
 MemoryGuard::MemoryGuard(uint64_t budget_bytes, Hooks hooks, Metrics* metrics, Logger log)
     : budget_bytes_(budget_bytes),
       hooks_(std::move(hooks)),
-      headroom_(budget_bytes, {hooks_.used_bytes, [this](uint64_t wanted_use) { Free(wanted_use); }}),
+      headroom_(budget_bytes, {[this] { return UsedBytes(); }, [this](uint64_t wanted_use) { Free(wanted_use); }}),
       acted_(metrics->counter("dynamo_memory_guard_total",
                               "Times that the node came near its memory budget, and held requests back.")),
       log_(std::move(log)) {}
@@ -48,6 +48,21 @@ void MemoryGuard::Start() {
   });
 }
 
+uint64_t MemoryGuard::BytesUntilWatched(uint64_t used) const {
+  const uint64_t watched = budget_bytes_ / 100 * kWatchedAbove;
+  return watched - std::min(used, watched);
+}
+
+uint64_t MemoryGuard::UsedBytes() {
+  constexpr uint64_t kGrowingCores = 16, kValidMillisecondsMax = 20;
+  const Time now = hooks_.now();
+  if (now < measure_again_at_.load()) return measured_bytes_;
+  const uint64_t used = measured_bytes_ = hooks_.used_bytes();
+  const uint64_t valid = BytesUntilWatched(used) / (kGrowingCores * kGrowthBytesPerMillisecond);
+  measure_again_at_ = now + std::chrono::milliseconds(std::min(valid, kValidMillisecondsMax));
+  return used;
+}
+
 void MemoryGuard::Free(uint64_t wanted_use) {
   const std::lock_guard lock(mutex_);
   if (hooks_.now() < freed_at_ + kBetweenFreeings) return;
@@ -59,6 +74,7 @@ void MemoryGuard::Free(uint64_t wanted_use) {
     hooks_.return_freed_memory();
   }
   freed_at_ = hooks_.now();
+  measure_again_at_ = Time::min();
 }
 
 std::chrono::milliseconds MemoryGuard::Look() {
@@ -77,7 +93,7 @@ std::chrono::milliseconds MemoryGuard::Look() {
   if (const std::lock_guard lock(mutex_);
       set_shrunk_ && hooks_.now() >= shrunk_at_ + kShrunkFor && std::exchange(shrunk_, false))
     set_shrunk_(false);
-  const uint64_t left = kWatchedAbove * percent - std::min(used, kWatchedAbove * percent);
+  const uint64_t left = BytesUntilWatched(used);
   return std::chrono::milliseconds(
       std::clamp(left / kGrowthBytesPerMillisecond, kPauseMillisecondsMin, kPauseMillisecondsMax));
 }

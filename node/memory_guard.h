@@ -1,6 +1,7 @@
 // Watches the node's real use of memory: frees some for work that waits, and is the last guard against a kill.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -40,10 +41,15 @@ class MemoryGuard {
   std::chrono::milliseconds Look();
 
  private:
+  // Far below the budget, the last measurement serves for some milliseconds, since each one reads a file of /proc.
+  uint64_t UsedBytes();
+  uint64_t BytesUntilWatched(uint64_t used) const;
   void Free(uint64_t wanted_use);
 
   const uint64_t budget_bytes_;
   const Hooks hooks_;
+  std::atomic<uint64_t> measured_bytes_ = 0;
+  std::atomic<Time> measure_again_at_ = Time::min();
   const Headroom headroom_;
   Counter& acted_;
   const Logger log_;

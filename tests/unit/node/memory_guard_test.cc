@@ -41,6 +41,16 @@ TEST_F(MemoryGuardTest, ActsOnceUntilTheUseHasFallenWell) {
   EXPECT_EQ(Actions(), 2u);
 }
 
+TEST_F(MemoryGuardTest, ReusesAMeasurementOnlyBrieflyAndFarBelowTheBudget) {
+  LookAt(10);
+  live_ = 59 * kPercent;
+  EXPECT_EQ(guard_.headroom().Measure(), 10 * kPercent);
+  now_ += std::chrono::milliseconds(20);
+  EXPECT_EQ(guard_.headroom().Measure(), 59 * kPercent);
+  live_ = 70 * kPercent;
+  EXPECT_EQ(guard_.headroom().Measure(), 70 * kPercent);
+}
+
 TEST_F(MemoryGuardTest, ReturnsFreedMemoryInsteadOfActing) {
   LookAt(30, 30);
   EXPECT_NE(freed_, 0u);
