@@ -23,29 +23,9 @@ void ByteWriter::Hash(const Hash128& hash) {
   U64(hash.low);
 }
 
-void ByteWriter::Varint(uint64_t value) {
-  for (; value >= 0x80; value >>= 7) U8(static_cast<uint8_t>(value | 0x80));
-  U8(static_cast<uint8_t>(value));
-}
-
 void ByteWriter::String(std::string_view value) {
   Varint(value.size());
   Raw(value);
-}
-
-std::string_view ByteReader::Raw(size_t size) {
-  if (size > data_.size()) {
-    Invalidate();
-    return {};
-  }
-  const std::string_view out = data_.substr(0, size);
-  data_.remove_prefix(size);
-  return out;
-}
-
-uint8_t ByteReader::U8() {
-  const std::string_view byte = Raw(1);
-  return byte.empty() ? 0 : static_cast<uint8_t>(byte[0]);
 }
 
 uint32_t ByteReader::U32() {
@@ -66,7 +46,7 @@ Hash128 ByteReader::Hash() {
   return {high, low};
 }
 
-uint64_t ByteReader::Varint() {
+uint64_t ByteReader::LongVarint() {
   uint64_t value = 0;
   for (int shift = 0; shift < 64; shift += 7) {
     const uint8_t byte = U8();
@@ -79,11 +59,6 @@ uint64_t ByteReader::Varint() {
   }
   Invalidate();
   return 0;
-}
-
-std::string_view ByteReader::String() {
-  const uint64_t size = Varint();
-  return Raw(size);
 }
 
 size_t ByteReader::Count(size_t bytes_each) {

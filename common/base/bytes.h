@@ -22,7 +22,10 @@ class ByteWriter {
   void U64(uint64_t value);
   void Hash(const Hash128& hash);
   // LEB128: 1 to 10 bytes.
-  void Varint(uint64_t value);
+  void Varint(uint64_t value) {
+    for (; value >= 0x80; value >>= 7) U8(static_cast<uint8_t>(value | 0x80));
+    U8(static_cast<uint8_t>(value));
+  }
   // The length as a varint, then the bytes.
   void String(std::string_view value);
   void Raw(std::string_view value) { out_->append(value); }
@@ -37,14 +40,25 @@ class ByteReader {
  public:
   explicit ByteReader(std::string_view data) : data_(data) {}
 
-  uint8_t U8();
+  uint8_t U8() {
+    const std::string_view byte = Raw(1);
+    return byte.empty() ? 0 : static_cast<uint8_t>(byte[0]);
+  }
   uint32_t U32();
   uint64_t U64();
   Hash128 Hash();
-  uint64_t Varint();
+  uint64_t Varint() { return !data_.empty() && static_cast<uint8_t>(data_[0]) < 0x80 ? U8() : LongVarint(); }
   // A view into the data passed to the constructor.
-  std::string_view String();
-  std::string_view Raw(size_t size);
+  std::string_view String() { return Raw(Varint()); }
+  std::string_view Raw(size_t size) {
+    if (size > data_.size()) {
+      Invalidate();
+      return {};
+    }
+    const std::string_view out(data_.data(), size);
+    data_.remove_prefix(size);
+    return out;
+  }
   // Reads the number of items that follow, each of at least `bytes_each` bytes. Fails if the remaining
   // data cannot contain that many, so a malicious count cannot cause a large allocation.
   size_t Count(size_t bytes_each);
@@ -58,6 +72,8 @@ class ByteReader {
   }
 
  private:
+  uint64_t LongVarint();
+
   std::string_view data_;
   bool ok_ = true;
 };

@@ -147,6 +147,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& m
   rocksdb::ColumnFamilyOptions meta = FamilyOptions(memory, cache);
   // The steps of consistent types overwrite few keys, so an insert begins its search at the key's last version.
   meta.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewNoopTransform());
+  // Each step is soon overwritten, so to compress it would cost time and save no space.
+  meta.compression = meta.blob_compression_type = rocksdb::kNoCompression;
   // After many objects were deleted, a listing would read what is left of their names.
   constexpr size_t kWindow = 16384, kDeletionsMax = kWindow / 2;
   rocksdb::ColumnFamilyOptions names = FamilyOptions(memory, cache);

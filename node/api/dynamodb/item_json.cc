@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 #include <vector>
 
 #include "common/base/text.h"
@@ -124,23 +125,81 @@ size_t PlainPrefixOf(std::string_view text) {
   return plain;
 }
 
-void WritePayload(table::Value value, std::string* out) {
-  if (value.type == Type::kString) return WriteString(value.payload, out);
-  if (value.type == Type::kNumber) return out->append(1, '"').append(table::NumberText(value.payload)).push_back('"');
-  if (value.type == Type::kBinary) return WriteString(Base64Encode(value.payload), out);
-  if (value.type >= Type::kBool) {
-    *out += value.type == Type::kBool && value.payload.empty() ? "false" : "true";
-    return;
-  }
-  *out += value.type == Type::kMap ? '{' : '[';
-  for (const auto& [name, element] : table::Elements(value)) {
-    value.type == Type::kMap ? Member(name, out) : Next(out);
-    if (IsDocument(value.type)) out->append("{\"").append(TypeName(element.type)).append("\":");
-    WritePayload(element, out);
-    if (IsDocument(value.type)) *out += '}';
-  }
-  *out += value.type == Type::kMap ? '}' : ']';
+// Without a branch, so that the compiler uses vector instructions.
+bool IsPlain(std::string_view text) {
+  uint8_t found = 0;
+  for (const char c : text) found |= static_cast<uint8_t>((static_cast<uint8_t>(c) < 0x20) + (c == '"') + (c == '\\'));
+  return found == 0;
 }
+
+// Appends to a string. An item has hundreds of short pieces, for which the string's own functions take most of the
+// time.
+class JsonWriter {
+ public:
+  // `out` outlives it, and is valid again afterwards. `bytes`: about those that will be written.
+  JsonWriter(std::string* out, size_t bytes) : out_(out), size_(out->size()) { out->resize(size_ + bytes); }
+  ~JsonWriter() { out_->resize(size_); }
+  JsonWriter(const JsonWriter&) = delete;
+  JsonWriter& operator=(const JsonWriter&) = delete;
+
+  void String(std::string_view text) {
+    if (!IsPlain(text)) return StringWithEscapes(text);
+    char* const at = Extend(text.size() + 2);
+    at[0] = at[text.size() + 1] = '"';
+    text.copy(at + 1, text.size());
+  }
+
+  void Payload(table::Value value) {
+    if (value.type == Type::kString) return String(value.payload);
+    if (value.type == Type::kNumber) return String(table::NumberText(value.payload));
+    if (value.type == Type::kBinary) return String(Base64Encode(value.payload));
+    if (value.type >= Type::kBool) return Raw(value.type == Type::kBool && value.payload.empty() ? "false" : "true");
+    Raw(value.type == Type::kMap ? '{' : '[');
+    const size_t first = size_;
+    for (const auto& [name, element] : table::Elements(value)) {
+      if (size_ != first) Raw(',');
+      if (value.type == Type::kMap) {
+        String(name);
+        Raw(':');
+      }
+      IsDocument(value.type) ? Typed(element) : Payload(element);
+    }
+    Raw(value.type == Type::kMap ? '}' : ']');
+  }
+
+ private:
+  void Typed(table::Value value) {
+    Raw("{\"");
+    for (const char letter : TypeName(value.type)) Raw(letter);
+    Raw("\":");
+    Payload(value);
+    Raw('}');
+  }
+
+  void StringWithEscapes(std::string_view text) {
+    Raw('"');
+    for (size_t plain = 0; (plain = PlainPrefixOf(text)) < text.size(); text.remove_prefix(plain + 1)) {
+      const char c = text[plain];
+      Raw(text.substr(0, plain));
+      Raw('\\');
+      Raw(c == '\n' ? "n" : c == '"' || c == '\\' ? std::string(1, c) : "u00" + ToHex(text.substr(plain, 1)));
+    }
+    Raw(text);
+    Raw('"');
+  }
+
+  void Raw(char c) { *Extend(1) = c; }
+  void Raw(std::string_view text) { text.copy(Extend(text.size()), text.size()); }
+
+  char* Extend(size_t bytes) {
+    constexpr size_t kSpareBytes = 256;
+    if (out_->size() - size_ < bytes) out_->resize(size_ + bytes + kSpareBytes);
+    return out_->data() + std::exchange(size_, size_ + bytes);
+  }
+
+  std::string* out_;
+  size_t size_;  // Of what is written.
+};
 
 }  // namespace
 
@@ -162,17 +221,9 @@ size_t MeasureJson(table::Value value) {
   return bytes;
 }
 
-void WriteString(std::string_view text, std::string* out) {
-  *out += '"';
-  for (size_t plain = 0; (plain = PlainPrefixOf(text)) < text.size(); text.remove_prefix(plain + 1)) {
-    const char c = text[plain];
-    out->append(text.substr(0, plain)) += '\\';
-    *out += c == '\n' ? "n" : c == '"' || c == '\\' ? std::string(1, c) : "u00" + ToHex(text.substr(plain, 1));
-  }
-  out->append(text) += '"';
-}
+void WriteString(std::string_view text, std::string* out) { JsonWriter(out, text.size() + 2).String(text); }
 
-void WriteItem(std::string_view item, std::string* out) { WritePayload(table::AsMap(item), out); }
+void WriteItem(std::string_view item, std::string* out) { JsonWriter(out, item.size()).Payload(table::AsMap(item)); }
 
 std::string* Next(std::string* out) {
   if (out->back() != '{' && out->back() != '[') *out += ',';

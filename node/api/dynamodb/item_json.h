@@ -14,7 +14,7 @@ Result<table::OwnedValue> ReadValue(Parameter value, bool may_be_item = false); 
 Result<table::Item> ReadItem(Parameter attributes);
 
 // A guess for values of so many encoded bytes.
-inline size_t JsonBytesFor(size_t bytes) { return bytes + bytes / 4 + 256; }
+inline size_t JsonBytesFor(size_t bytes) { return bytes + bytes / 2 + 512; }
 
 // Numbers and escapes can make the JSON so many times as long as the encoding.
 inline constexpr size_t kJsonGrowthMax = 40;

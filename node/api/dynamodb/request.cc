@@ -91,13 +91,13 @@ Async<Status> Request::AwaitMoreMemory(size_t bytes) {
 }
 
 Async<Status> Request::AwaitMemoryForJson(table::Value value) {
-  return AwaitMemoryForJson(kJsonGrowthMax * value.payload.size() <= 2 * memory_bytes_ ? 0 : MeasureJson(value));
+  return AwaitMemoryForJson(kJsonGrowthMax * value.payload.size() <= json_bytes_max() ? 0 : MeasureJson(value));
 }
 
 Async<Status> Request::AwaitMemoryForJson(size_t bytes) {
   const BodyBudget* const budget = env->limits.response_memory;
 
-  if (budget == nullptr || bytes <= 2 * memory_bytes_) co_return Status{};
+  if (budget == nullptr || bytes <= json_bytes_max()) co_return Status{};
   bytes = std::min(bytes, budget->bytes_max() / 2);
   if (only_reads) {
     if (json_memory_.Resize(bytes) || bytes <= memory_bytes_) co_return Status{};

@@ -95,6 +95,8 @@ class Request {
   Status GrowMemory(size_t bytes);
   // As AwaitMemory, but in addition to what the request has.
   Async<Status> AwaitMoreMemory(size_t bytes);
+  // Of an answer that needs no more memory than the request has.
+  size_t json_bytes_max() const { return 2 * memory_bytes_; }
   // Takes more memory if the JSON of the answer is longer than AwaitMemory has assumed. Errors as there. A request that
   // only reads fails at once, because it would hold its items while it waits.
   Async<Status> AwaitMemoryForJson(table::Value value);

@@ -91,6 +91,10 @@ Status StepBuilder::Keep(View* view, size_t reply_bytes) {
 Bytes StepBuilder::Writes(Receipts receipts, CarriedReceipts* carried) const {
   Bytes list;
   if (!has_changes()) return list;
+  // Otherwise the last append would move all large objects before it.
+  size_t bytes = 2 * CarriedReceipts::kBytesMax;
+  for (const auto& [name, object] : written_) bytes += name.bucket.size() + name.key.size() + object.size() + 16;
+  list.reserve(bytes);
   for (const auto& [name, object] : written_) AppendObject(name, object, &list);
   for (const auto& [name, receipt] : receipts_) carried->Put(name, receipt.ToObject(last_version_));
   receipts == Receipts::kCarried ? carried->Carry(last_version_, &list) : carried->Store(last_version_, &list);

@@ -174,9 +174,7 @@ Result<StoredItem> DecodeStoredItem(std::string_view stored) {
 }
 
 Result<Bytes> ValueOfObject(std::string_view object) {
-  return DecodeObject(object).map([](Object decoded) {
-    return decoded.siblings.empty() ? Bytes() : std::move(decoded.siblings.front().content.value);
-  });
+  return FirstValueIn(object).map([](std::string_view value) { return Bytes(value); });
 }
 
 }  // namespace dynamo::table

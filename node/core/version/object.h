@@ -131,7 +131,9 @@ struct ObjectHeader {
   friend bool operator==(const ObjectHeader&, const ObjectHeader&) = default;
 };
 ObjectHeader HeaderOf(const Object& object);
-// Makes the same checks as DecodeObject without copying values.
+// These two make the same checks as DecodeObject without copying values. The first value is that of the first
+// sibling, and is empty if there is none.
+Result<std::string_view> FirstValueIn(std::string_view encoded);
 Result<ObjectHeader> DecodeObjectHeader(std::string_view encoded);
 
 // What reaping asks of each object that is stored.

@@ -193,6 +193,16 @@ Result<Object> DecodeWithoutValues(std::string_view encoded) {
   return View(encoded).map(Materialize<SiblingValues::kLeftOut>);
 }
 
+Result<std::string_view> FirstValueIn(std::string_view encoded) {
+  return View(encoded).map([](const ObjectView& view) {
+    if (view.siblings.empty()) return std::string_view();
+    ByteReader in(view.siblings.front().rest);
+    in.U8();
+    in.Varint();
+    return in.String();
+  });
+}
+
 Result<ObjectHeader> DecodeObjectHeader(std::string_view encoded) {
   return View(encoded).map([](ObjectView view) { return std::move(view.header); });
 }

@@ -58,7 +58,7 @@ std::optional<StoredKey> StoredKeyOf(const PlacedKey& key, std::string_view obje
 // In seconds; 0: never. The key is in an ordered bucket.
 uint64_t ExpiryOfItem(const PlacedKey& key, std::string_view object) {
   if (table::KindOf(key.key.bucket) != table::BucketKind::kItems) return 0;
-  return table::ValueOfObject(object).and_then(table::DecodeStoredItem).value_or(table::StoredItem()).expiry_seconds;
+  return FirstValueIn(object).and_then(table::DecodeStoredItem).value_or(table::StoredItem()).expiry_seconds;
 }
 
 }  // namespace

@@ -93,13 +93,16 @@ Result<table::PageRequest> PlanPage(const Request& request, const table::Table& 
   return page;
 }
 
-std::string PageJson(const Request& request, const table::Index* index, const table::ItemPage& page) {
+// nullopt: it might have more than `bytes_max`.
+std::optional<std::string> PageJson(const Request& request, const table::Index* index, const table::ItemPage& page,
+                                    size_t bytes_max) {
   const table::Selected& selected = page.selected;
   std::string out = fmt::format(R"({{"Count":{},"ScannedCount":{})", selected.count, selected.scanned);
   if (request["Select"].text() != "COUNT") {
     out.reserve(JsonBytesFor(selected.items.size()));
     *Member("Items", &out) += '[';
     for (const table::Element& item : table::Elements({table::Type::kList, selected.items})) {
+      if (out.size() + kJsonGrowthMax * item.value.payload.size() > bytes_max) return std::nullopt;
       WriteItem(item.value.payload, Next(&out));
     }
     out += ']';
@@ -168,12 +171,16 @@ Async<Answer> ReadItems(Request* request) {
   const table::Index* const index = (*table)->schema().IndexWithId(plan->select.index_id);
   if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
   Result<table::ItemPage> page = co_await request->tables->Read(*table, *plan, request->deadline);
+  if (!page) co_return Fail(page.error());
+  // To measure the JSON takes almost as long as to write it.
+  const size_t unmeasured_max = std::min(request->json_bytes_max(), kPageJsonBytesMax);
+  if (std::optional<std::string> json = PageJson(*request, index, *page, unmeasured_max)) co_return *std::move(json);
   while (page && Shorten(page->selected, &*plan))
     page = co_await request->tables->Read(*table, *plan, request->deadline);
   if (!page) co_return Fail(page.error());
   if (Status room = co_await request->AwaitMemoryForJson({table::Type::kList, page->selected.items}); !room)
     co_return Fail(std::move(room.error()));
-  co_return PageJson(*request, index, *page);
+  co_return PageJson(*request, index, *page, SIZE_MAX).value();
 }
 
 }  // namespace dynamo::dynamodb

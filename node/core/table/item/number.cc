@@ -44,14 +44,20 @@ Result<Bytes> EncodeDecimal(Decimal number) {
   return encoded;
 }
 
+// These three are for a number other than zero.
+uint8_t MagnitudeByte(std::string_view encoded, size_t place) {
+  return static_cast<uint8_t>(encoded[0] == kNegative ? ~encoded[place] : encoded[place]);
+}
+int64_t ExponentOf(std::string_view encoded) { return MagnitudeByte(encoded, 1) + kExponentMin; }
+int DigitPairAt(std::string_view encoded, size_t place) { return (MagnitudeByte(encoded, place) + 99) % 100; }
+
 Decimal DecimalOf(std::string_view encoded) {
   Decimal number;
   if (encoded.size() < 4) return number;
   number.negative = encoded[0] == kNegative;
-  const auto byte = [&](size_t i) { return static_cast<uint8_t>(number.negative ? ~encoded[i] : encoded[i]); };
-  number.exponent = byte(1) + kExponentMin;
+  number.exponent = ExponentOf(encoded);
   for (size_t i = 2; i + 1 < encoded.size(); ++i) {
-    const int pair = (byte(i) + 99) % 100;
+    const int pair = DigitPairAt(encoded, i);
     number.digits += static_cast<char>('0' + pair / 10);
     number.digits += static_cast<char>('0' + pair % 10);
   }
@@ -142,13 +148,14 @@ std::string NumberText(std::string_view number) {
 
 size_t NumberTextBytesMax(std::string_view number) {
   if (number.size() < 4) return 1;
-  const int64_t exponent = static_cast<uint8_t>(number[0] == kNegative ? ~number[1] : number[1]) + kExponentMin;
-  return 2 * number.size() - 3 + static_cast<size_t>(std::abs(exponent));
+  return 2 * number.size() - 3 + static_cast<size_t>(std::abs(ExponentOf(number)));
 }
 
 size_t NumberSize(std::string_view number) {
-  const Decimal decimal = DecimalOf(number);
-  return 1 + (decimal.digits.size() + 1 + (decimal.exponent & 1)) / 2 + (decimal.negative ? 1 : 0);
+  if (number.size() < 4) return 1;
+  const bool has_half_pair = DigitPairAt(number, number.size() - 2) % 10 == 0;
+  const size_t digits = 2 * (number.size() - 3) - (has_half_pair ? 1 : 0);
+  return 1 + (digits + 1 + (ExponentOf(number) & 1)) / 2 + (number[0] == kNegative ? 1 : 0);
 }
 
 std::optional<uint64_t> RoundedUp(std::string_view number) {

@@ -34,19 +34,6 @@ std::optional<Type> TypeNamed(std::string_view name) {
   return found == kTypeNames.end() ? std::nullopt : std::optional(static_cast<Type>(found - kTypeNames.begin()));
 }
 
-Elements::Elements(Value container)
-    : container_(container.type), in_(IsSet(container_) || IsDocument(container_) ? container.payload : "") {
-  ++*this;
-}
-
-void Elements::operator++() {
-  if (in_.at_end()) return in_.Invalidate();
-  if (container_ == Type::kMap) current_.name = in_.String();
-  current_.value.type = IsSet(container_) ? MemberTypeOf(container_) : static_cast<Type>(in_.U8());
-  current_.value.payload = in_.String();
-  if (current_.value.type > Type::kNull) in_.Invalidate();
-}
-
 std::vector<Element> Elements::All() const {
   std::vector<Element> all;
   for (const Element& element : *this) all.push_back(element);

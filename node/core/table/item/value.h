@@ -64,13 +64,22 @@ struct Element {
 // The elements of a map, list or set, for a range-based loop. Other values have none.
 class Elements {
  public:
-  explicit Elements(Value container);
+  explicit Elements(Value container)
+      : container_(container.type), in_(IsSet(container_) || IsDocument(container_) ? container.payload : "") {
+    ++*this;
+  }
 
   Elements begin() const { return *this; }
   static std::default_sentinel_t end() { return {}; }
   bool operator==(std::default_sentinel_t) const { return !in_.ok(); }
   const Element& operator*() const { return current_; }
-  void operator++();
+  void operator++() {
+    if (in_.at_end()) return in_.Invalidate();
+    if (container_ == Type::kMap) current_.name = in_.String();
+    current_.value.type = IsSet(container_) ? MemberTypeOf(container_) : static_cast<Type>(in_.U8());
+    current_.value.payload = in_.String();
+    if (current_.value.type > Type::kNull) in_.Invalidate();
+  }
 
   std::vector<Element> All() const;
 
