@@ -18,6 +18,7 @@ import sys
 
 import redis_exact
 import rows
+import wide
 from harness import dynamodb_peers
 from rows import Result
 from stores import KEYS, Setup
@@ -45,7 +46,7 @@ COSTS = (
 )
 PAGE = """# Performance
 
-One command has measured all figures on this page, and has written the page:
+One command has measured the figures of all sections but the last, and has written them:
 
 <!-- not run: takes minutes -->
 ```sh
@@ -177,7 +178,7 @@ def main() -> int:
     page = PAGE.format(arguments=" ".join(sys.argv[1:]), cores=len(os.sched_getaffinity(0)), processor=processor[0], rounds=arguments.rounds,
                        keys=setup.scaled(KEYS), pairs=table_of_pairs(runs), costs=table_of_costs(runs), versions=versions,
                        redis_commands=redis_commands)
-    (DOCS / "performance.md").write_text(page)
+    wide.PAGE.write_text(page + "".join(wide.PAGE.read_text().partition(wide.HEADING)[1:]))
     (DOCS / "performance.svg").write_text(picture(runs))
     print(page)
     return 0
