@@ -98,8 +98,10 @@ class Storage : public StorageScanner {
   virtual Async<std::vector<Result<std::optional<Bytes>>>> GetMany(ColumnFamily family, std::vector<Bytes> keys,
                                                                    size_t max_bytes) = 0;
 
-  // As Scan of ColumnFamily::kNames, for the request of a client: the blocks that it reads stay in the cache.
+  // As Scan of ColumnFamily::kNames, for a short range. It may not suspend, and its blocks stay in the cache.
   virtual Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) = 0;
+  // The same if that is quick, and needs no wait for the disk. nullopt, also after an error: call ScanNames.
+  virtual std::optional<std::vector<KeyValue>> TryScanNames(const NamesScan& scan) = 0;
 
   // Scans within [begin, end) of this family see the writes for which Write has resumed by now, and no later ones. The
   // disk keeps replaced values for as long as the snapshot exists. This storage outlives it.

@@ -59,6 +59,16 @@ class Tables(unittest.TestCase):
                               (signed_by("app", other_body=b" {}"), "InvalidSignature")):  # fmt: skip
             self.assertEqual(client.send("ListTables", {}).get("error"), f"{error}Exception")
 
+    def test_a_select_by_the_whole_key_reads_no_range(self) -> None:
+        def gets() -> float:
+            return self.cluster.nodes[0].metric('dynamo_coordinator_requests_total{operation="get",outcome="ok"}')
+
+        self.call("PutItem", Item=key())
+        for condition, counted in ("p = 'a' AND s = 0", 1), ("p = 'a' AND s >= 0", 0):
+            before = gets()
+            self.assertEqual(self.node.call("ExecuteStatement", Statement=f"SELECT * FROM {self.table} WHERE {condition}")["Items"], [key()])
+            self.assertEqual(gets() - before, counted, condition)
+
     def test_a_user_without_grants_may_send_only_small_bodies(self) -> None:
         for name, size, error in (("idle", 60_000, None), ("idle", 70_000, "AccessDeniedException"), ("read", 70_000, None)):
             self.assertEqual(signed_by(name).send("ListTables", {"Padding": "x" * size}).get("error"), error, (name, size))

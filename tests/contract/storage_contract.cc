@@ -158,13 +158,32 @@ TEST_P(StorageContract, FamiliesAreSeparate) {
 TEST_P(StorageContract, ScansNamesInBothDirections) {
   for (const char* key : {"a", "b", "c", "d", "e"}) Write({PutOp(key, "name", ColumnFamily::kNames)});
   const auto scan = [this](NamesScan range) {
-    return Keys(harness_->Await(storage().ScanNames(std::move(range))).value());
+    const std::optional<std::vector<KeyValue>> at_once = storage().TryScanNames(range);
+    auto keys = Keys(harness_->Await(storage().ScanNames(std::move(range))).value());
+    if (at_once) EXPECT_EQ(Keys(*at_once), keys);
+    return keys;
   };
   EXPECT_THAT(scan({"b", "e", /*backward=*/false, 2, 1000}), ElementsAre("b", "c"));
   EXPECT_THAT(scan({"b", "e", /*backward=*/true, 9, 1000}), ElementsAre("d", "c", "b"));
   EXPECT_THAT(scan({"b", "z", /*backward=*/true, 2, 1000}), ElementsAre("e", "d"));
   EXPECT_THAT(scan({"b", "dd", /*backward=*/true, 9, 1}), ElementsAre("d"));
   EXPECT_THAT(scan({"bb", "c", /*backward=*/true, 9, 1000}), ElementsAre());
+}
+
+TEST_P(StorageContract, ScanOfNamesIsWholeBehindManyDeletionsAndAboveTheSizeOfAQuickOne) {
+  constexpr ColumnFamily kNames = ColumnFamily::kNames;
+  WriteOps puts, deletes;
+  for (int i = 1000; i < 1400; ++i) {
+    puts.push_back(PutOp(std::to_string(i), Bytes(1000, 'x'), kNames));
+    if (i < 1200) deletes.push_back({WriteOp::Kind::kDelete, kNames, std::to_string(i), {}});
+  }
+  Write(std::move(puts));
+  Write(std::move(deletes));
+  for (const char* begin : {"1000", "1200"}) {
+    const NamesScan scan{begin, "2", /*backward=*/false, SIZE_MAX, SIZE_MAX};
+    if (const auto at_once = storage().TryScanNames(scan)) EXPECT_EQ(at_once->size(), 200u);
+    EXPECT_EQ(harness_->Await(storage().ScanNames(scan)).value().size(), 200u);
+  }
 }
 
 // RocksDB has both in one column family.

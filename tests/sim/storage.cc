@@ -24,6 +24,19 @@ std::vector<KeyValue> RangeOf(const SimDisk::Family& data, const Bytes& begin, c
   return items;
 }
 
+// The forward scan that finds the same names.
+NamesScan AsForward(const SimDisk::Family& names, const NamesScan& scan) {
+  if (!scan.backward) return scan;
+  NamesScan forward{scan.begin, scan.end, /*backward=*/false, SIZE_MAX, SIZE_MAX};
+  size_t items = 0, bytes = 0;
+  for (auto name = names.lower_bound(scan.end); name != names.lower_bound(forward.begin);) {
+    --name;
+    bytes += name->first.size() + name->second.size();
+    if (++items >= scan.max_items || bytes >= scan.max_bytes) forward.begin = name->first;
+  }
+  return forward;
+}
+
 }  // namespace
 
 std::optional<Bytes> SimStorage::Look(ColumnFamily family, const Bytes& key) const {
@@ -117,19 +130,23 @@ Async<Result<std::vector<KeyValue>>> SimStorage::Scan(ColumnFamily family, Bytes
   return ScanOf(&disk_->applied(family), family, std::move(begin), std::move(end), max_items, max_bytes);
 }
 
+std::optional<std::vector<KeyValue>> SimStorage::TryScanNames(const NamesScan& scan) {
+  if (disk_->rng().Chance(disk_->config().memory_misses)) return std::nullopt;
+  const SimDisk::Family& names = disk_->applied(ColumnFamily::kNames);
+  const NamesScan forward = AsForward(names, scan);
+  if (disk_->HasRotten(ColumnFamily::kNames, forward.begin, forward.end)) return std::nullopt;
+  ++disk_->scans_of_names();
+  std::vector<KeyValue> found = RangeOf(names, forward.begin, forward.end, forward.max_items, forward.max_bytes);
+  for (const KeyValue& name : found) disk_->scanned_bytes(ColumnFamily::kNames) += name.key.size() + name.value.size();
+  if (scan.backward) std::ranges::reverse(found);
+  return found;
+}
+
 Async<Result<std::vector<KeyValue>>> SimStorage::ScanNames(NamesScan scan) {
   ++disk_->scans_of_names();
-  if (!scan.backward)
-    co_return co_await Scan(ColumnFamily::kNames, scan.begin, scan.end, scan.max_items, scan.max_bytes);
-  const SimDisk::Family& names = disk_->applied(ColumnFamily::kNames);
-  size_t items = 0, bytes = 0;
-  for (auto name = names.lower_bound(scan.end); name != names.lower_bound(scan.begin);) {
-    --name;
-    bytes += name->first.size() + name->second.size();
-    if (++items >= scan.max_items || bytes >= scan.max_bytes) scan.begin = name->first;
-  }
-  auto found = co_await Scan(ColumnFamily::kNames, scan.begin, scan.end, SIZE_MAX, SIZE_MAX);
-  if (found) std::ranges::reverse(*found);
+  const NamesScan forward = AsForward(disk_->applied(ColumnFamily::kNames), scan);
+  auto found = co_await Scan(ColumnFamily::kNames, forward.begin, forward.end, forward.max_items, forward.max_bytes);
+  if (found && scan.backward) std::ranges::reverse(*found);
   co_return found;
 }
 

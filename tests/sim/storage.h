@@ -27,6 +27,7 @@ class SimStorage : public Storage {
   Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                             size_t max_bytes) override;
   Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) override;
+  std::optional<std::vector<KeyValue>> TryScanNames(const NamesScan& scan) override;
   std::unique_ptr<StorageScanner> OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) override;
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
   uint64_t open_batch() const override { return batches_; }

@@ -162,10 +162,19 @@ struct ScanRange {
   std::shared_ptr<rocksdb::ManagedSnapshot> snapshot = nullptr;
   bool for_client = false;
   bool backward = false;
+  uint64_t deletions_max = 0;  // Between two keys; the scan fails at more. 0: any number.
 };
 
-Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& range) {
+ScanRange RangeOfNames(const NamesScan& scan) {
+  ScanRange range{ColumnFamily::kNames, scan.begin, scan.end, scan.max_items, scan.max_bytes};
+  range.for_client = true;
+  range.backward = scan.backward;
+  return range;
+}
+
+rocksdb::Status Iterate(RocksdbStore& store, const ScanRange& range, std::vector<KeyValue>* found) {
   rocksdb::ReadOptions options;
+  options.max_skippable_internal_keys = range.deletions_max;
   const size_t prefix_bytes = range.family == ColumnFamily::kNames ? kNamesPrefix.size() : 0;
   Bytes prefixed_begin, prefixed_end;
   rocksdb::Slice end;
@@ -184,20 +193,31 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   // the scan would end early and report success.
   options.ignore_range_deletions = true;
   const std::unique_ptr<rocksdb::Iterator> at(store.db().NewIterator(options, store.family(range.family)));
-  std::vector<KeyValue> found;
   size_t bytes = 0;
   for (range.backward ? at->SeekToLast() : at->Seek(begin); at->Valid(); range.backward ? at->Prev() : at->Next()) {
     rocksdb::Slice key = at->key();
     key.remove_prefix(prefix_bytes);
-    const size_t records = range.family == ColumnFamily::kElements ? found.size() : 0;
+    const size_t records = range.family == ColumnFamily::kElements ? found->size() : 0;
     if (!ReadMemory::MayKeep(bytes + key.size() + at->value().size(), records)) break;
-    found.push_back({key.ToString(), at->value().ToString()});
-    bytes += found.back().key.size() + found.back().value.size();
-    if (found.size() >= range.max_items || bytes >= range.max_bytes) break;
+    found->push_back({key.ToString(), at->value().ToString()});
+    bytes += found->back().key.size() + found->back().value.size();
+    if (found->size() >= range.max_items || bytes >= range.max_bytes) break;
   }
   // Valid() is false at the end of the range and after an error.
-  if (!at->status().ok()) return Fail(ReadError(store, at->status(), "scan ", range.family));
+  return at->status();
+}
+
+Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& range) {
+  std::vector<KeyValue> found;
+  const rocksdb::Status status = Iterate(store, range, &found);
+  if (!status.ok()) return Fail(ReadError(store, status, "scan ", range.family));
   return found;
+}
+
+size_t BytesOfRecords(const std::vector<KeyValue>& records) {
+  size_t bytes = 0;
+  for (const KeyValue& record : records) bytes += record.key.size() + record.value.size();
+  return bytes;
 }
 
 // As ScanNow, and tells the compactor if the scan was slow: a busy set, hash or table leaves many deletions between few
@@ -212,8 +232,7 @@ Result<std::vector<KeyValue>> ScanAndReport(RocksdbStore& store, const ScanRange
   Result<std::vector<KeyValue>> found = ScanNow(store, range);
   if (!found) return found;
   const Duration took = ProcessorTimeOfThread() - began;
-  size_t bytes = 0;
-  for (const KeyValue& record : *found) bytes += record.key.size() + record.value.size();
+  const size_t bytes = BytesOfRecords(*found);
   if (passed - passed_before <= kQuickDeletions + 2 * found->size() && took <= kLongScan + bytes * kOfAByte)
     return found;
   Bytes begin = range.begin, end = range.end.empty() ? Bytes(kNamesPrefix) : range.end;
@@ -413,12 +432,29 @@ Async<Result<std::vector<KeyValue>>> RocksdbStorage::Scan(ColumnFamily family, B
       RankOfScans(family));
 }
 
+std::optional<std::vector<KeyValue>> RocksdbStorage::TryScanNames(const NamesScan& scan) {
+  // A seek takes about as long as to copy these bytes.
+  constexpr size_t kBytesOfASeek = 8u << 10, kFoundBytesMax = 2 * kSmallReadBytes, kDeletionsMax = 64;
+  const size_t bytes_max = store_->settings().shard_read_bytes_max;
+  if (scanned_bytes_ >= bytes_max) return std::nullopt;
+  ScanRange range = RangeOfNames(scan);
+  range.max_bytes = std::min(scan.max_bytes, kFoundBytesMax);
+  range.deletions_max = kDeletionsMax;
+  TableReadLimit limit(
+      {.may_wait = false, .block_bytes_max = kSmallReadBytes, .bytes_max = bytes_max - scanned_bytes_});
+  std::vector<KeyValue> found;
+  const rocksdb::Status status = Iterate(*store_, range, &found);
+  const size_t bytes = BytesOfRecords(found);
+  scanned_bytes_ += kBytesOfASeek + limit.bytes() + bytes;
+  if (!status.ok() || limit.refusal() != TableReadLimit::Refusal::kNone) return std::nullopt;
+  const bool is_cut_short = bytes >= range.max_bytes && bytes < scan.max_bytes && found.size() < scan.max_items;
+  return is_cut_short ? std::nullopt : std::optional(std::move(found));
+}
+
 Async<Result<std::vector<KeyValue>>> RocksdbStorage::ScanNames(NamesScan scan) {
-  ScanRange range{ColumnFamily::kNames, std::move(scan.begin), std::move(scan.end), scan.max_items, scan.max_bytes};
-  range.for_client = true;
-  range.backward = scan.backward;
-  return OnReaders<std::vector<KeyValue>>(
-      [range = std::move(range)](RocksdbStore& store) { return ScanAndReport(store, range); });
+  if (std::optional<std::vector<KeyValue>> found = TryScanNames(scan)) co_return *std::move(found);
+  co_return co_await OnReaders<std::vector<KeyValue>>(
+      [range = RangeOfNames(scan)](RocksdbStore& store) { return ScanAndReport(store, range); });
 }
 
 class RocksdbStorage::Snapshot final : public StorageScanner {
@@ -567,7 +603,7 @@ Async<Status> RocksdbStorage::Sync(WriteSequence sequence) {
 }
 
 bool RocksdbStorage::Commit() {
-  read_bytes_ = 0;
+  read_bytes_ = scanned_bytes_ = 0;
   refused_.clear();
   const bool wrote = WritePending();
   promises_.clear();

@@ -37,6 +37,7 @@ class RocksdbStorage final : public Storage {
   Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                             size_t max_bytes) override;
   Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) override;
+  std::optional<std::vector<KeyValue>> TryScanNames(const NamesScan& scan) override;
   std::unique_ptr<StorageScanner> OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) override;
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
   uint64_t open_batch() const override { return committed_; }
@@ -104,7 +105,7 @@ class RocksdbStorage final : public Storage {
   Lane lane_of_misses_ = Lane::kAny;  // kLargeValues while small blocks turn out to hold large values.
 
   // Of this wake-up: what TryGet has read, and the hashes of the keys that it could not. Each key is tried once.
-  size_t read_bytes_ = 0;
+  size_t read_bytes_ = 0, scanned_bytes_ = 0;
   std::map<Hash128, TableReadLimit::Refusal> refused_;
   std::vector<Headroom::Promise> promises_;           // For the copies of what was read.
   std::map<Tenant, std::shared_ptr<Misses>> misses_;  // Those that further keys may join.

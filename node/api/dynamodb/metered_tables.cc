@@ -125,12 +125,37 @@ Async<Result<table::Got>> MeteredTables::Get(table::TablePtr table, table::Item 
   Call call = BeginRead(table, nullptr, PartitionKeyOf(*table, key), CapacityOfRead(1, consistent));
   if (got && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
   if (got) got = co_await tables_->Get(std::move(table), std::move(key), std::move(get), consistent, deadline);
-  if (got) {
-    End(call, Outcome::kAnswered, got->size, CapacityOfRead(table::ReadUnits(got->size), consistent));
-  } else {
-    Fail(call, got.error());
-  }
+  EndGet(call, got, consistent);
   co_return got;
+}
+
+void MeteredTables::EndGet(const Call& call, const Result<table::Got>& got, bool consistent) {
+  if (!got) return Fail(call, got.error());
+  End(call, Outcome::kAnswered, got->size, CapacityOfRead(table::ReadUnits(got->size), consistent));
+}
+
+Async<std::vector<Result<table::Got>>> MeteredTables::GetEach(table::TablePtr table, std::vector<table::Item> keys,
+                                                              table::GetItem get, bool consistent, TimePoint deadline) {
+  std::vector<Result<table::Got>> items;
+  std::vector<table::Item> admitted;
+  std::vector<Call> calls;
+  calls.reserve(keys.size());
+  for (table::Item& key : keys) {
+    items.push_back(throughput_->AdmitRead(*table, nullptr).map([] { return table::Got(); }));
+    calls.push_back(BeginRead(table, nullptr, PartitionKeyOf(*table, key), CapacityOfRead(1, consistent)));
+    if (items.back()) admitted.push_back(std::move(key));
+  }
+  std::vector<Result<table::Got>> read;
+  if (!admitted.empty()) {
+    co_await BeginTogether(&calls, deadline);
+    read = co_await tables_->GetEach(std::move(table), std::move(admitted), std::move(get), consistent, deadline);
+  }
+  auto next = read.begin();
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (items[i]) items[i] = std::move(*next++);
+    EndGet(calls[i], items[i], consistent);
+  }
+  co_return items;
 }
 
 Async<Result<table::ItemPage>> MeteredTables::Read(table::TablePtr table, table::PageRequest request,

@@ -27,6 +27,8 @@ class MeteredTables final : public table::TableHandler {
   Async<Result<table::Written>> Write(table::TablePtr table, table::WriteItem write, TimePoint deadline) override;
   Async<Result<table::Got>> Get(table::TablePtr table, table::Item key, table::GetItem get, bool consistent,
                                 TimePoint deadline) override;
+  Async<std::vector<Result<table::Got>>> GetEach(table::TablePtr table, std::vector<table::Item> keys,
+                                                 table::GetItem get, bool consistent, TimePoint deadline) override;
   Async<Result<table::ItemPage>> Read(table::TablePtr table, table::PageRequest request, TimePoint deadline) override;
   Async<Result<table::Transacted>> Transact(std::vector<table::TableWrite> writes, Bytes token,
                                             TimePoint deadline) override;
@@ -88,9 +90,10 @@ class MeteredTables final : public table::TableHandler {
   // `units`: of the table, or of the index that is read. `other_units`: those that are paid for already.
   void End(const Call& call, usage::Outcome outcome, uint64_t bytes = 0, double units = 0, double other_units = 0);
   void Fail(const Call& call, const Error& error);
+  void EndGet(const Call& call, const Result<table::Got>& got, bool consistent);
   // `factor`: of the units of the table itself.
   void EndWrite(const Call& call, const Result<table::Written>& written, uint32_t factor);
-  // The calls of a transaction have the trace of the last one, and need one turn together.
+  // The calls of a transaction or of GetEach have the trace of the last one, and need one turn together.
   Async<> BeginTogether(std::vector<Call>* calls, TimePoint deadline);
 
   table::TableHandler* tables_;

@@ -270,9 +270,10 @@ class ProcedureRun {
     if (!stored) return Fail(stored.error());
     std::vector<Lock> locks = fence_.ExclusiveLocks(&Lock::item, LockedItem(view_->names()[key]));
     if (stored->item.empty()) return Got{{}, 0, std::move(locks)};
-    Item item = ProjectOrAll(stored->item, get.projection);
-    if (item.size() > get.bytes_max) return Fail(Errc::kTooLarge, "the item is larger than the caller has room for");
-    return Got{std::move(item), stored->size, std::move(locks)};
+    Item projected = get.projection.empty() ? Item() : Project(stored->item, get.projection);
+    if ((get.projection.empty() ? stored->item.size() : projected.size()) > get.bytes_max)
+      return Fail(Errc::kTooLarge, "the item is larger than the caller has room for");
+    return Got{get.projection.empty() ? Item(stored->item) : std::move(projected), stored->size, std::move(locks)};
   }
 
   // Rule 17. An item that has come and gone leaves a tombstone or, after that, a higher reap generation.
@@ -625,7 +626,11 @@ class ProcedureRun {
   Result<Sealed> Serve(const Seal& seal) {
     view_->UseReserve();
     const Sealed sealed = ApplySeal(seal, layout_, partition(), surroundings_->backlog_max, view_, &fence_);
-    if (Bytes changed = Encode(fence_); changed != ValueAt(0)) PutAt(0, std::move(changed));
+    if (Bytes changed = Encode(fence_); changed != ValueAt(0)) {
+      PutAt(0, std::move(changed));
+    } else if (seal.passed) {
+      surroundings_->passed_by_reader = seal.passed->version;
+    }
     return sealed;
   }
 

@@ -44,6 +44,7 @@ struct Surroundings {
     bool is_stale = false;
   };
   std::optional<ReplicaNews> replica_news = {};
+  std::optional<consistent::Version> passed_by_reader = {};  // As a seal says that has left the fence as it was.
   size_t swept_bytes = 0;
   bool added_tasks = false, added_lock = false, added_to_feed = false;
   std::optional<uint32_t> probed_prefix =

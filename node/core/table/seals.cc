@@ -14,6 +14,21 @@ Stamp ClosedStamp(const Fence& fence, Stamp clock) {
   return closed;
 }
 
+// A partition without new entries keeps its fence, so that an idle cluster stores no objects and pulls none.
+bool MayStay(const FeedCursor& cursor, const Seal& seal, WallMicros until_us, const Fence& fence) {
+  // Far fewer than IsAcrossLoss takes for a loss.
+  constexpr consistent::Version kVersionsBehindMax = 1u << 20;
+  // Of several readers, only the cursors show whether the slowest one advances (rule F8).
+  if (std::ranges::count_if(fence.cursors, [](const FeedCursor& each) { return each.lease.has_value(); }) > 1)
+    return false;
+  if (AreApart(cursor.lease->until_us, until_us, seal.lease_us / 4)) return false;
+  if (!seal.passed) return true;
+  // The entries of a backfill are not logged, and only the relay's cursor shows them.
+  return seal.passed->logged_bytes == cursor.lease->logged_bytes &&
+         fence.CursorOf(FeedCursor::kRelay) <= cursor.through &&
+         seal.passed->version < VersionOfEntry(cursor.through) + kVersionsBehindMax;
+}
+
 }  // namespace
 
 uint64_t BacklogOf(const Fence& fence, const consistent::Tally& tally) {
@@ -39,8 +54,10 @@ Sealed ApplySeal(const Seal& seal, const Layout& layout, uint32_t partition, uin
   if (seal.action == Seal::Action::kEnd) std::erase_if(cursors, is_own);
   if (seal.action == Seal::Action::kBegin && seal.reader != FeedCursor::kRelay && std::ranges::none_of(cursors, is_own))
     cursors.push_back({seal.reader, EndOfVersion(layout, partition, end.version), FeedLease{end.logged_bytes}});
-  if (const auto own = std::ranges::find_if(cursors, is_own); own != cursors.end()) {
-    own->lease->until_us = std::max(view->median_time(), view->now()) + seal.lease_us;
+  const WallMicros until_us = std::max(view->median_time(), view->now()) + seal.lease_us;
+  if (const auto own = std::ranges::find_if(cursors, is_own);
+      own != cursors.end() && !MayStay(*own, seal, until_us, *fence)) {
+    own->lease->until_us = until_us;
     if (seal.passed && seal.passed->version > VersionOfEntry(own->through)) {
       own->through = EndOfVersion(layout, partition, seal.passed->version);
       own->lease->logged_bytes = seal.passed->logged_bytes;

@@ -122,6 +122,9 @@ class TableHandler {
   // These go by the current definition, also if `table` is outdated.
   virtual Async<Result<Written>> Write(TablePtr table, WriteItem write, TimePoint deadline) = 0;
   virtual Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent, TimePoint deadline) = 0;
+  // As a Get for each key, with few messages.
+  virtual Async<std::vector<Result<Got>>> GetEach(TablePtr table, std::vector<Item> keys, GetItem get, bool consistent,
+                                                  TimePoint deadline) = 0;
   // Reads until a limit or the end of the range. A long page also ends when half of the time is used.
   virtual Async<Result<ItemPage>> Read(TablePtr table, PageRequest request, TimePoint deadline) = 0;
 

@@ -130,8 +130,8 @@ Async<> Pull::PassOverOwn(uint64_t began, uint64_t ended, LastDigests* entries) 
   Bytes begin = ChunkKey(partition_, began - std::min(began, kApartMicros));
   const Bytes end = ChunkKey(partition_, ended + kApartMicros + Journal::kCloseAfterMax.count());
   for (int pages = 0; pages < kPagesMax && !entries->empty(); ++pages) {
-    const auto page = co_await shard_->env.storage->Scan(ColumnFamily::kNames, begin, end, Journal::kChunksOfAPage,
-                                                         Journal::kBytesOfAPage);
+    const auto page = co_await shard_->env.storage->ScanNames(
+        {begin, end, /*backward=*/false, Journal::kChunksOfAPage, Journal::kBytesOfAPage});
     if (!page) co_return;
     for (const KeyValue& stored : *page) {
       const Result<JournalChunk> chunk = DecodeChunk(stored.value);

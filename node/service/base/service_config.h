@@ -56,6 +56,8 @@ struct ServiceConfig {
   // Whether a new leader of a consistent partition, and an owner that has missed steps, fetch what they lack at once.
   // Only tests switch it off, so that the rules for a leader that has not caught up are tried for long.
   bool catches_up = true;
+  // While a shard decides at least so many steps a second, lazy changes wait for the next step of their group.
+  uint32_t lazy_from_steps_per_second = 200;
   // Whether a node whose volume has gone back has itself replaced. Only tests whose ring must stay switch it off.
   bool rebuilds_volume = true;
   uint32_t buckets_max = 10'000;  // Buckets with properties of their own.

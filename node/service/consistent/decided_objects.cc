@@ -18,15 +18,26 @@ struct OwnCopy {
   Bytes object;  // Empty: there is none.
 };
 
-Async<Result<OwnCopy>> ReadOwnCopy(LocalShard* shard, KeyPtr key) {
+// Empty: there is none.
+Async<Result<Bytes>> ReadOwnBytes(LocalShard* shard, KeyPtr key) {
   std::optional<Result<Bytes>> stored = shard->store.TryGet(*key);
   if (!stored) stored = co_await shard->store.Get(key);
   if (!*stored) co_return Fail(stored->error().WithCode(Errc::kStorage));
-  if ((*stored)->empty()) co_return OwnCopy();
-  Result<ObjectHeader> header = DecodeObjectHeader(**stored);
-  if (header) co_return OwnCopy{*std::move(header), std::move(**stored)};
-  shard->store.OnReadFailed(*key, header.error());
-  co_return Fail(header.error().WithCode(Errc::kStorage));
+  co_return *std::move(stored);
+}
+
+Error OnUndecodable(LocalShard* shard, const PlacedKey& key, const Error& error) {
+  shard->store.OnReadFailed(key, error);
+  return error.WithCode(Errc::kStorage);
+}
+
+Async<Result<OwnCopy>> ReadOwnCopy(LocalShard* shard, KeyPtr key) {
+  Result<Bytes> stored = co_await ReadOwnBytes(shard, key);
+  if (!stored) co_return Fail(std::move(stored.error()));
+  if (stored->empty()) co_return OwnCopy();
+  Result<ObjectHeader> header = DecodeObjectHeader(*stored);
+  if (!header) co_return Fail(OnUndecodable(shard, *key, header.error()));
+  co_return OwnCopy{*std::move(header), *std::move(stored)};
 }
 
 struct NewerObject {
@@ -60,10 +71,12 @@ std::optional<ObjectHeader> TryOwnHeader(LocalStore* store, const PlacedKey& key
 // The key index needs the batch to be written in the same step.
 void AddToBatch(std::vector<NewerObject> newer, LocalStore* store, LocalStore::Batch* batch) {
   for (auto& [key, guard, had_value, listed] : newer) {
-    auto object = std::make_shared<const Bytes>(listed.object);
-    if (!IsOrdered(key->key) || !IsReadOnce(key->key))
+    if (!IsOrdered(key->key) || !IsReadOnce(key->key)) {
+      const auto object = std::make_shared<const Bytes>(listed.object);
       batch->kept.push_back({key->position, SummaryOfObject(listed.header, *object), object});
-    store->Add(key, std::move(guard), store->ObjectOps(*key, *object), {had_value, listed.header.has_value}, batch);
+    }
+    WriteOps ops = store->ObjectOps(*key, Bytes(listed.object));
+    store->Add(key, std::move(guard), std::move(ops), {had_value, listed.header.has_value}, batch);
   }
 }
 
@@ -99,15 +112,27 @@ Status MakeRoom(size_t bytes, LoadedObjects* loaded) {
 Async<Result<Object>> LoadObject(GroupContext* group, KeyPtr key, LoadedObjects* loaded) {
   Status room = MakeRoom(loaded->bytes + KnownBytesOf(*group, key->position), loaded);
   if (!room) co_return Fail(std::move(room.error()));
-  const Result<OwnCopy> own = co_await ReadOwnCopy(group->shard, key);
+  const Result<Bytes> own = co_await ReadOwnBytes(group->shard, key);
   if (!own) co_return Fail(own.error());
-  if (own->object.size() > ValueRoom::kUncountedBytes) group->last_large_read = {key->position, own->object.size()};
-  loaded->bytes += own->object.size();
+  if (own->size() > ValueRoom::kUncountedBytes) group->last_large_read = {key->position, own->size()};
+  loaded->bytes += own->size();
   room = MakeRoom(loaded->bytes, loaded);
   if (!room) co_return Fail(std::move(room.error()));
-  Result<Object> object = own->object.empty() ? Object() : DecodeObject(own->object);
-  if (!object) co_return Fail(object.error().WithCode(Errc::kStorage));
+  Result<Object> object = own->empty() ? Object() : DecodeObject(*own);
+  if (!object) co_return Fail(OnUndecodable(group->shard, *key, object.error()));
   co_return object;
+}
+
+std::optional<Object> TryLoadSmallObject(GroupContext* group, const KeyName& name) {
+  const Result<KeyPtr> key = group->Place(name);
+  if (!key || group->last_large_read.first == (*key)->position) return std::nullopt;
+  const std::optional<Result<ObjectCache::Found>> found = group->shard->store.TryLoad(**key);
+  if (!found || !*found) return std::nullopt;
+  const EncodedObject& stored = (*found)->object;
+  if (stored == nullptr) return Object();
+  if (stored->size() > ValueRoom::kUncountedBytes) return std::nullopt;
+  Result<Object> object = DecodeObject(*stored);
+  return object ? std::optional(*std::move(object)) : std::nullopt;
 }
 
 Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, LoadedObjects* loaded) {

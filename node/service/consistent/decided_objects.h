@@ -26,6 +26,8 @@ struct LoadedObjects {
 Async<Status> LoadObjects(GroupContext* group, std::vector<KeyName> names, LoadedObjects* loaded);
 // Reads one object, of which `loaded` only counts the bytes. kStorage, kOverloaded: as above.
 Async<Result<Object>> LoadObject(GroupContext* group, KeyPtr key, LoadedObjects* loaded);
+// nullopt: the object is large, or to read it needs a wait or fails.
+std::optional<Object> TryLoadSmallObject(GroupContext* group, const KeyName& name);
 // `bytes`: with those that are loaded. kOverloaded: as above.
 Status MakeRoom(size_t bytes, LoadedObjects* loaded);
 size_t RoomToLoad(const LoadedObjects& loaded);

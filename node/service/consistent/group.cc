@@ -35,9 +35,21 @@ void Group::OnRequest(NodeId from, peer::GroupRequest request, OnAnswer answer) 
     if (hop <= last_calls_[from]) return answer(Fail(Errc::kTimeout, "the request has arrived twice, or out of order"));
     last_calls_[from] = hop;
   }
+  if (std::optional<peer::GroupAnswer> quick = TryRead(call)) return answer(*std::move(quick));
   const auto timeout_max = static_cast<uint64_t>(shard_->config->request_timeout_max.count());
   const TimePoint deadline = shard_->Now() + Duration(std::min(call.timeout_us(), timeout_max));
   OnCall({std::move(call), deadline, std::move(answer)});
+}
+
+std::optional<peer::GroupAnswer> Group::TryRead(const peer::GroupCall& call) {
+  if (call.mode() != peer::GroupCall::LEADER_READ) return std::nullopt;
+  const std::optional<Range> range = call.has_range() ? std::optional(RangeOf(call.range())) : std::nullopt;
+  const auto procedure = static_cast<ProcedureId>(call.procedure());
+  std::optional<Reply> reply = leader.TryRead({call.mode(), procedure, call.arguments(), KeysOf(call), range});
+  if (!reply) return std::nullopt;
+  peer::GroupAnswer answer = AnswerWith(*std::move(reply));
+  SetTerm(acceptor.promise(), answer.mutable_term());
+  return answer;
 }
 
 Async<Answer> Group::Vote(peer::GroupRequest request) {

@@ -37,6 +37,8 @@ class Group {
   Sender sender;
 
  private:
+  // As Leader::TryRead.
+  std::optional<peer::GroupAnswer> TryRead(const peer::GroupCall& call);
   Async<Answer> Vote(peer::GroupRequest request);
   // None: this node leads, or should begin to.
   NodeId OtherLeader(peer::GroupCall::Route route);

@@ -4,41 +4,13 @@
 #include <utility>
 
 #include "node/protocol/messages.h"
+#include "node/service/consistent/gathered_answers.h"
 #include "node/service/consistent/group_messages.h"
-#include "node/service/consistent/sender.h"
 
 namespace dynamo::consistent {
 namespace {
 
-constexpr size_t kBatchedRequestBytesMax = 16u << 10, kBatchBytes = 256u << 10, kBatchReplyBytesMax = 2u << 20;
-// Otherwise one slow group would make the senders of all other parts depose their leaders.
-constexpr Duration kPartsAnsweredWithin = Sender::kSilenceMax / 2;
-
-// An answer that is missing, an error or too long has the verdict FAILED.
-struct GatheredAnswers {
-  PeerReply<peer::GroupVoted> reply;
-  int left = 0;
-  Event sent;
-  peer::GroupVoted voted = {};
-  size_t bytes = 0;
-
-  void Add(int place, Answer answer) {
-    if (left == 0) return;
-    if (answer && (bytes += answer->reply().size()) <= kBatchReplyBytesMax)
-      *voted.mutable_answers(place) = *std::move(answer);
-    if (--left == 0) Send();
-  }
-  void Send() {
-    left = 0;
-    sent.Set();
-    reply(std::move(voted));
-  }
-};
-
-Async<> SendAtTheLatest(std::shared_ptr<GatheredAnswers> answers, Clock* clock, TimePoint deadline) {
-  co_await WaitUntil(answers->sent, *clock, deadline);
-  if (answers->left > 0) answers->Send();
-}
+constexpr size_t kBatchedRequestBytesMax = 16u << 10, kBatchBytes = 256u << 10;
 
 }  // namespace
 
@@ -98,17 +70,13 @@ void GroupBatches::SendBatch(Address to, Batch batch) {
 }
 
 void GroupBatches::Unpack(const peer::GroupVotes& batch, const Serve& serve, PeerReply<peer::GroupVoted> reply) {
-  if (batch.requests().empty()) return reply(peer::GroupVoted());
-  const auto answers =
-      std::make_shared<GatheredAnswers>(std::move(reply), batch.requests_size(), Event(*shard_->env.scope));
+  const GatheredAnswers answers(&shard_->env, batch.requests_size(), std::move(reply));
   for (int place = 0; place < batch.requests_size(); ++place) {
-    answers->voted.add_answers()->set_verdict(peer::GroupAnswer::FAILED);
-    const auto add = [answers, place](Answer answer) { answers->Add(place, std::move(answer)); };
+    const auto add = [answers, place](Answer answer) { answers.Add(place, std::move(answer)); };
     Result<peer::Request> request = ParseRequest(batch.requests(place));
     request ? serve(std::move(*request->mutable_group()), add) : add(Fail(std::move(request.error())));
   }
-  if (batch.of_parts() && answers->left > 0)
-    shard_->env.scope->Spawn(SendAtTheLatest(answers, shard_->env.clock, shard_->Now() + kPartsAnsweredWithin));
+  if (batch.of_parts()) answers.DoNotWaitLong();
 }
 
 }  // namespace dynamo::consistent

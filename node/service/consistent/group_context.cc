@@ -34,11 +34,15 @@ Result<KeyPtr> GroupContext::Place(const KeyName& name) const {
   return Fail(Errc::kInvalidArgument, "the keys of one request must be in one partition");
 }
 
+Reply GroupContext::RunProcedure(ProcedureId procedure, std::string_view arguments, View* view) const {
+  const auto known = env->procedures.find(procedure);
+  if (known == env->procedures.end()) return Fail(Errc::kUnsupported, "the leader's release lacks this request");
+  return known->second(id.type, arguments, view);
+}
+
 Procedure GroupContext::ProcedureOf(const peer::GroupCall& call) const {
-  return [this, &call](View* view) -> Reply {
-    const auto known = env->procedures.find(static_cast<ProcedureId>(call.procedure()));
-    if (known == env->procedures.end()) return Fail(Errc::kUnsupported, "the leader's release lacks this request");
-    return known->second(id.type, call.arguments(), view);
+  return [this, &call](View* view) {
+    return RunProcedure(static_cast<ProcedureId>(call.procedure()), call.arguments(), view);
   };
 }
 

@@ -73,11 +73,20 @@ struct GroupEnv {
   std::function<void()> on_leader_idle = nullptr;
   std::function<void()> on_slow_work = nullptr;  // A leader has got its turn for large values, or has run long calls.
   TimePoint refuses_at_once_until = TimePoint::min();  // See Sender::kWithoutMajorityMax.
+  // The view with which a call has last waited in vain for a majority, while the same members are up. Otherwise
+  // nullptr.
+  ClusterViewPtr view_without_majority = nullptr;
+
+  uint64_t steps = 0;          // That the leaders have decided since the last review.
+  bool is_under_load = false;  // Lazy changes wait, since other changes will come soon.
 
   // Calls have run long in this wake-up, so those of other groups wait for the next.
   bool turn_is_used = false;
 
   void OnCallsRan(TimePoint began);
+  bool HasWaitedForTheseMembers() const {
+    return view_without_majority != nullptr && view_without_majority->up == shard->view()->up;
+  }
 };
 
 using Answer = Result<peer::GroupAnswer>;
@@ -106,7 +115,9 @@ class GroupContext {
   const Majorities& majorities();
   // kInvalidArgument: the key belongs to another partition.
   Result<KeyPtr> Place(const KeyName& name) const;
-  // Valid as long as `call` is. An unknown procedure fails with kUnsupported.
+  // An unknown procedure fails with kUnsupported.
+  Reply RunProcedure(ProcedureId procedure, std::string_view arguments, View* view) const;
+  // Valid as long as `call` is.
   Procedure ProcedureOf(const peer::GroupCall& call) const;
   // Those of its FurtherKeys that `objects` lacks.
   std::vector<KeyName> MissingKeysOf(const peer::GroupCall& call, const Objects& objects) const;

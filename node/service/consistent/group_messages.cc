@@ -33,9 +33,10 @@ void SetKey(const KeyName& name, peer::GroupKey* out) {
   out->set_key(name.key);
 }
 
-std::vector<KeyName> KeysOf(const peer::GroupCall& call) {
+std::vector<KeyName> NamesOf(const google::protobuf::RepeatedPtrField<peer::GroupKey>& keys) {
   std::vector<KeyName> names;
-  for (const peer::GroupKey& key : call.keys()) names.push_back({key.bucket(), key.key()});
+  names.reserve(keys.size());
+  for (const peer::GroupKey& key : keys) names.push_back({key.bucket(), key.key()});
   return names;
 }
 

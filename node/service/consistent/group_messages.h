@@ -24,7 +24,8 @@ Result<Proposal> ProposalOf(peer::GroupStep message);
 void SetProposal(const Proposal& proposal, peer::GroupStep* out);
 
 void SetKey(const KeyName& name, peer::GroupKey* out);
-std::vector<KeyName> KeysOf(const peer::GroupCall& call);
+std::vector<KeyName> NamesOf(const google::protobuf::RepeatedPtrField<peer::GroupKey>& keys);
+inline std::vector<KeyName> KeysOf(const peer::GroupCall& call) { return NamesOf(call.keys()); }
 // Lowers the limits to those of a page.
 Range RangeOf(const peer::GroupRange& message);
 void SetRange(const Range& range, peer::GroupRange* out);

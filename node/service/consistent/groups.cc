@@ -29,12 +29,14 @@ constexpr Duration kAnnounceFor = std::chrono::seconds(2), kAnnounceEvery = Grou
 Groups::Groups(LocalShard* shard, AntiEntropy* anti_entropy)
     : shard_(shard),
       batches_(shard),
+      wide_reads_(shard, std::bind_front(&Groups::Find, this)),
       notices_(shard),
       lane_(shard),
       env_{shard, &batches_, &lane_},
       catch_ups_(shard->env.scope, anti_entropy) {
   shard->peer_handlers.Add(this, &Groups::OnRequest);
   shard->peer_handlers.Add(this, &Groups::OnVotes);
+  shard->peer_handlers.Add(this, &Groups::OnReads);
   shard->peer_handlers.Add(this, &Groups::OnSteps);
   shard->peer_handlers.Add(this, &Groups::OnNotices);
   anti_entropy->OnRepairing([this](const PlacedKey& key) { OnDamaged(key); });
@@ -99,6 +101,8 @@ void Groups::OnTopology() {
 }
 
 Async<Result<Duration>> Groups::ReviewAll() {
+  env_.is_under_load = std::exchange(env_.steps, 0) >= shard_->config->lazy_from_steps_per_second;
+  if (!env_.HasWaitedForTheseMembers()) env_.view_without_majority = nullptr;
   size_t changes = 0;
   for (const auto& [id, group] : groups_) {
     if (!shard_->serving || env_.stopping) break;
@@ -137,6 +141,10 @@ Async<Reply> Groups::Run(Call call) {
                                 kCallBytesMax, kCallKeysMax),
                     Effect::kNone});
   }
+  Group& group = Of(call.group);
+  if (std::optional<Reply> quick =
+          group.leader.TryRead({call.mode, call.procedure, call.arguments, call.keys, call.range}))
+    co_return *std::move(quick);
   peer::GroupCall message;
   for (const KeyName& name : call.keys) {
     if (name.bucket == kReceiptBucket) co_return Fail(Errc::kInvalidArgument, "the bucket's name is reserved");
@@ -146,9 +154,10 @@ Async<Reply> Groups::Run(Call call) {
   message.set_mode(call.mode);
   message.set_is_part(call.is_part);
   message.set_has_short_reply(call.has_short_reply);
+  message.set_is_lazy(call.is_lazy);
   message.set_procedure(static_cast<uint32_t>(call.procedure));
   message.set_arguments(std::move(call.arguments));
-  Sender& sender = Of(call.group).sender;
+  Sender& sender = group.sender;
   Reply reply = co_await sender.Run(std::move(message), call.deadline);
   if (call.returns_values && call.mode == peer::GroupCall::CHANGE) sender.OnValuesInReceipt();
   co_return reply;
@@ -192,6 +201,10 @@ void Groups::OnVotes(NodeId from, peer::GroupVotes votes, PeerReply<peer::GroupV
     Serve(from, std::move(request), std::move(answer));
   };
   batches_.Unpack(votes, serve, std::move(reply));
+}
+
+void Groups::OnReads(NodeId from, peer::GroupReads reads, PeerReply<peer::GroupVoted> reply) {
+  wide_reads_.Serve(from, reads, std::move(reply));
 }
 
 void Groups::OnSteps(NodeId from, peer::GroupSteps steps, PeerReply<peer::GroupStepsVoted> reply) {

@@ -19,6 +19,7 @@
 #include "node/service/consistent/group_context.h"
 #include "node/service/consistent/lane.h"
 #include "node/service/consistent/notices.h"
+#include "node/service/consistent/wide_reads.h"
 
 namespace dynamo::consistent {
 
@@ -40,6 +41,7 @@ struct Call {
   TimePoint deadline = kNoDeadline;  // Groups::Run needs one.
   bool is_part = false;          // One of many reads that are begun and awaited together, and so may share messages.
   bool has_short_reply = false;  // The change does not wait for the long replies of others.
+  bool is_lazy = false;  // No client waits for the change, so under load it waits a little for the step of another one.
 };
 
 inline Call Until(TimePoint deadline, Call call) {
@@ -65,6 +67,8 @@ class Groups {
   // After all other errors nothing was changed: kUnavailable (no majority), kOverloaded, kReadOnly, kTooLarge,
   // kInvalidArgument, kStorage, and those of the procedure.
   Async<Reply> Run(Call call);
+  // The groups of all parts are of this shard.
+  Async<WideReplies> ReadWide(WideRead read) { return wide_reads_.Run(std::move(read)); }
 
   // nullopt: this shard does not lead the group.
   std::optional<Ballot> TermLed(const GroupId& id) const;
@@ -105,6 +109,7 @@ class Groups {
   bool IsHere(const GroupId& id) const;
   void OnRequest(NodeId from, peer::GroupRequest request, PeerReply<peer::GroupAnswer> reply);
   void OnVotes(NodeId from, peer::GroupVotes votes, PeerReply<peer::GroupVoted> reply);
+  void OnReads(NodeId from, peer::GroupReads reads, PeerReply<peer::GroupVoted> reply);
   void OnSteps(NodeId from, peer::GroupSteps steps, PeerReply<peer::GroupStepsVoted> reply);
   // nullptr: the group is not of this shard.
   Group* Find(std::string_view type, PartitionId partition);
@@ -117,6 +122,7 @@ class Groups {
 
   LocalShard* shard_;
   GroupBatches batches_;
+  WideReads wide_reads_;
   Notices notices_;
   Lane lane_;
   GroupEnv env_;

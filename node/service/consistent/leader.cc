@@ -9,7 +9,6 @@
 #include "node/env/async/awaited.h"
 #include "node/service/base/phase_messages.h"
 #include "node/service/consistent/lane.h"
-#include "node/service/consistent/ranges.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo::consistent {
@@ -43,6 +42,35 @@ Async<Answer> AtOnce(Answer answer) { co_return answer; }
 }  // namespace
 
 void Leader::Submit(WaitingCall call) {
+  if (MayWaitLazily(call.call)) {
+    lazy_bytes_ += call.call.arguments().size();
+    lazy_.push_back(std::move(call));
+    if (!ending_laziness_.running()) ending_laziness_.Wake(kLazyFor);
+    return;
+  }
+  const bool makes_step = call.call.mode() == peer::GroupCall::CHANGE;
+  Enqueue(std::move(call));
+  if (makes_step) EnqueueLazy();
+  Start();
+}
+
+bool Leader::MayWaitLazily(const peer::GroupCall& call) const {
+  if (!call.is_lazy() || !group_->env->is_under_load || !leads()) return false;
+  return lazy_.size() < kLazyCallsMax && lazy_bytes_ + call.arguments().size() <= kLazyBytesMax;
+}
+
+void Leader::EnqueueLazy() {
+  lazy_bytes_ = 0;
+  for (WaitingCall& call : std::exchange(lazy_, {})) Enqueue(std::move(call));
+}
+
+Async<Result<Duration>> Leader::EnqueueLazyLate() {
+  EnqueueLazy();
+  if (HasCalls()) Start();
+  co_return Job::kUntilWoken;
+}
+
+void Leader::Enqueue(WaitingCall call) {
   const Tenant tenant = call.tenant();
   call.arrived = shard_->Now();
   // A leader whose disk stands still drops no call, and the senders keep repeating theirs.
@@ -56,7 +84,31 @@ void Leader::Submit(WaitingCall call) {
     if (!other) return;
   }
   waiting_.Push(tenant, std::move(call));
-  Start();
+}
+
+std::optional<Reply> Leader::TryRead(const ReadAtOnce& read, EmptyNames* known_empty) {
+  if (read.mode != peer::GroupCall::LEADER_READ || busy_ || !leads()) return std::nullopt;
+  if (group_->env->turn_is_used || group_->env->further_keys.contains(read.procedure)) return std::nullopt;
+  const TimePoint began = shard_->Now();
+  const bool is_current = term_->caught_up() && began < supported_until_;
+  if (!is_current || term_->ballot() < group_->highest_term() || !CheckMayLead()) return std::nullopt;
+  Objects objects;
+  for (const KeyName& name : read.keys) {
+    std::optional<Object> object = TryLoadSmallObject(group_, name);
+    if (!object) return std::nullopt;
+    objects.emplace(name, *std::move(object));
+  }
+  const std::optional<Page> page = read.range ? TryLoadPage(group_, *read.range, known_empty) : std::nullopt;
+  if (read.range && !page) return std::nullopt;
+  const StepBuilder state(
+      std::move(objects),
+      {.last_version = term_->last_version(), .now = shard_->CorrectedWallTime(), .partition = group_->id.partition});
+  const auto procedure = [this, &read](View* view) {
+    return group_->RunProcedure(read.procedure, read.arguments, view);
+  };
+  Reply reply = state.Read(read.keys, procedure, page ? &*page : nullptr);
+  group_->env->OnCallsRan(began);
+  return reply;
 }
 
 void Leader::Start() {
@@ -101,6 +153,7 @@ void Leader::End(const Error& why) {
   }
   const Error refusal{why.code == Errc::kReadOnly ? Errc::kReadOnly : Errc::kUnavailable, why.message};
   TakeBack();
+  EnqueueLazy();
   while (Stage()) {
   }
   for (const WaitingCall& waiting : std::exchange(queue_, {})) waiting.answer(Fail(refusal));
@@ -585,6 +638,7 @@ Async<Status> Leader::Decide(Proposal proposal, bool needed) {
 
 Async<> Leader::OnDecided(Slot step, bool is_merged) {
   shard_->metrics->steps_decided.Add();
+  ++group_->env->steps;
   group_->env->lane->OnDecided(group_, step);
   // The step is decided, but a leader without its objects cannot go on.
   if (!is_merged && !co_await acceptor_->OnDecided(step)) resigning_ = true;

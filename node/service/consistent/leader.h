@@ -20,6 +20,7 @@
 #include "node/service/consistent/catch_up.h"
 #include "node/service/consistent/decided_objects.h"
 #include "node/service/consistent/notices.h"
+#include "node/service/consistent/ranges.h"
 #include "node/service/consistent/round.h"
 
 namespace dynamo::consistent {
@@ -36,6 +37,15 @@ struct WaitingCall {
   Tenant tenant() const { return Tenant{call.tenant()}; }
 };
 
+// The members of a Call, which outlive it.
+struct ReadAtOnce {
+  peer::GroupCall::Mode mode;
+  ProcedureId procedure;
+  std::string_view arguments;
+  const std::vector<KeyName>& keys;
+  const std::optional<Range>& range;
+};
+
 class Leader {
  public:
   // All outlive it.
@@ -49,6 +59,9 @@ class Leader {
 
   // Opens a term if there is none. kOverloaded, to a call of the tenant that has most: too many calls wait.
   void Submit(WaitingCall call);
+  // Answers a small LEADER_READ from memory if no other call is being served (rule 16). nullopt: submit the call.
+  // `known_empty`: as for TryLoadPage.
+  std::optional<Reply> TryRead(const ReadAtOnce& read, EmptyNames* known_empty = nullptr);
   void Start();
   // Ends the term, and refuses the calls that wait. A step that is under way goes on.
   void Resign();
@@ -60,6 +73,15 @@ class Leader {
   static constexpr size_t kStepCallsMax = 256, kStepBytes = 1u << 20;
   // A call that waits for another one is put aside for at most twice this time, so that its sender hears in time.
   static constexpr Duration kAsideFor = std::chrono::milliseconds(100);
+
+  // A lazy change waits at most for this time, and only while all that wait would add little to the step of a client.
+  static constexpr Duration kLazyFor = std::chrono::milliseconds(100);
+  static constexpr size_t kLazyCallsMax = 32, kLazyBytesMax = 48u << 10;
+
+  void Enqueue(WaitingCall call);
+  bool MayWaitLazily(const peer::GroupCall& call) const;
+  void EnqueueLazy();
+  Async<Result<Duration>> EnqueueLazyLate();
 
   Async<> Run();
   void End(const Error& why);
@@ -117,6 +139,9 @@ class Leader {
   std::deque<WaitingCall> queue_;   // The calls that may get into the next step, in their order.
   std::vector<WaitingCall> aside_;  // The calls whose procedures wait (View::Wait).
   Job taking_back_{shard_->env, [this] { return TakeBackLate(); }};
+  std::vector<WaitingCall> lazy_;  // They wait for another change.
+  size_t lazy_bytes_ = 0;          // Of their arguments.
+  Job ending_laziness_{shard_->env, [this] { return EnqueueLazyLate(); }};
   std::optional<Term> term_;
   CarriedReceipts carried_;  // By the last step of the term.
   bool busy_ = false, resigning_ = false;

@@ -19,29 +19,75 @@ struct IndexEntries {
   bool more = false;
 };
 
+// The names of a bucket begin with its prefix.
+struct BucketScan {
+  Bytes prefix;
+  std::optional<NamesScan> names = {};  // nullopt: the range is empty.
+
+  IndexEntries EntriesIn(std::vector<KeyValue> found) const {
+    const bool more = !found.empty() && IsFull(found, names->max_items, names->max_bytes);
+    for (KeyValue& entry : found) entry.key.erase(0, prefix.size());
+    return {std::move(found), more};
+  }
+};
+
+Result<BucketScan> ScanOfRange(const GroupContext& group, Range range) {
+  const LocalShard& shard = *group.shard;
+  const ObjectKey bucket{group.id.type, range.bucket, {}};
+  if (!IsOrdered(bucket) || uint32_t{1} << PartitionBitsOf(range.bucket) != shard.topology().partitions)
+    return Fail(Errc::kInvalidArgument, "only an ordered bucket has ranges");
+  if (!shard.key_index.complete(group.id.partition))
+    return Fail(Errc::kStorage, "an owner of the partition is still building its key index");
+  range = range.Within(group.id.partition);
+  BucketScan scan{shard.key_index.prefix() + StorageKeyOf(bucket, 0).substr(kHash128Bytes)};
+  if (range.empty()) return scan;
+  scan.names = {scan.prefix + range.begin, range.end.empty() ? EndOfPrefix(scan.prefix) : scan.prefix + range.end,
+                range.backward, range.keys_max, range.bytes_max};
+  return scan;
+}
+
 Async<Result<IndexEntries>> ReadIndexEntries(GroupContext* group, Range range) {
-  LocalShard* const shard = group->shard;
-  const ObjectKey bucket{group->id.type, range.bucket, {}};
-  if (!IsOrdered(bucket) || uint32_t{1} << PartitionBitsOf(range.bucket) != shard->topology().partitions)
-    co_return Fail(Errc::kInvalidArgument, "only an ordered bucket has ranges");
-  if (!shard->key_index.complete(group->id.partition))
-    co_return Fail(Errc::kStorage, "an owner of the partition is still building its key index");
-  range = range.Within(group->id.partition);
-  if (range.empty()) co_return IndexEntries();
-  const Bytes prefix = shard->key_index.prefix() + StorageKeyOf(bucket, 0).substr(kHash128Bytes);
-  NamesScan scan{prefix + range.begin, range.end.empty() ? EndOfPrefix(prefix) : prefix + range.end, range.backward,
-                 range.keys_max, range.bytes_max};
-  Result<std::vector<KeyValue>> entries = co_await shard->env.storage->ScanNames(std::move(scan));
-  if (!entries) co_return Fail(entries.error().WithCode(Errc::kStorage));
-  const bool more = !entries->empty() && IsFull(*entries, range.keys_max, range.bytes_max);
-  for (KeyValue& entry : *entries) entry.key.erase(0, prefix.size());
-  co_return IndexEntries{*std::move(entries), more};
+  const Result<BucketScan> scan = ScanOfRange(*group, std::move(range));
+  if (!scan) co_return Fail(scan.error());
+  if (!scan->names) co_return IndexEntries();
+  Result<std::vector<KeyValue>> found = co_await group->shard->env.storage->ScanNames(*scan->names);
+  if (!found) co_return Fail(found.error().WithCode(Errc::kStorage));
+  co_return scan->EntriesIn(*std::move(found));
+}
+
+std::optional<IndexEntries> TryReadIndexEntries(GroupContext* group, const Range& range, EmptyNames* known_empty) {
+  const Result<BucketScan> scan = ScanOfRange(*group, range);
+  if (!scan) return std::nullopt;
+  if (!scan->names) return IndexEntries();
+  const NamesScan& names = *scan->names;
+  if (known_empty != nullptr && known_empty->begin <= names.begin && names.end <= known_empty->end)
+    return IndexEntries();
+  Storage* const storage = group->shard->env.storage;
+  std::optional<std::vector<KeyValue>> found = storage->TryScanNames(names);
+  if (!found) return std::nullopt;
+  if (const Bytes end = EndOfPrefix(scan->prefix); known_empty != nullptr && found->empty() && names.end < end) {
+    const auto next = storage->TryScanNames({names.end, end, /*backward=*/false, /*max_items=*/1, /*max_bytes=*/1});
+    if (next) *known_empty = {names.end, next->empty() ? end : next->front().key};
+  }
+  return scan->EntriesIn(*std::move(found));
+}
+
+void AddToPage(Bytes key, Object object, Page* page) {
+  if (!object.never_written() && !object.deleted())
+    page->values.emplace_back(std::move(key), std::move(object.siblings.front()));
 }
 
 // `entry` outlives the call. After a failure it has no value.
 Async<> ReadSmallCopy(Storage* storage, KeyPtr key, KeyValue* entry) {
   Result<std::optional<Bytes>> found = co_await storage->GetSmall(ColumnFamily::kObjects, key->storage_key);
   entry->value = found && *found ? **std::move(found) : Bytes();
+}
+
+// The same without a wait.
+void TryReadSmallCopy(GroupContext* group, const Bytes& bucket, KeyValue* entry) {
+  const KeyPtr key = group->Place({bucket, entry->key}).value();
+  auto found = group->shard->env.storage->TryGet(ColumnFamily::kObjects, key->storage_key);
+  entry->value = found && *found && **found ? ***std::move(found) : Bytes();
 }
 
 // Gives the first entries their small objects, for which the disk then works in parallel.
@@ -77,11 +123,31 @@ Async<Result<Page>> LoadPage(GroupContext* group, Range range, LoadedObjects* lo
     }
     const bool is_last = &entry == &read->entries.back();
     if (is_last ? read->more : loaded->bytes >= bytes_max) page.through = entry.key;
-    if (!object->never_written() && !object->deleted())
-      page.values.emplace_back(std::move(entry.key), std::move(object->siblings.front()));
+    AddToPage(std::move(entry.key), *std::move(object), &page);
     if (page.through) break;
   }
   co_return page;
+}
+
+std::optional<Page> TryLoadPage(GroupContext* group, const Range& range, EmptyNames* known_empty) {
+  if (range.bytes_max > ValueRoom::kSmallBytes) return std::nullopt;
+  std::optional<IndexEntries> read = TryReadIndexEntries(group, range, known_empty);
+  if (!read) return std::nullopt;
+  Page page;
+  page.values.reserve(read->entries.size());
+  size_t bytes = 0;
+  for (KeyValue& entry : read->entries) {
+    if (KeyIndex::LacksSmallCopy(entry.value)) TryReadSmallCopy(group, range.bucket, &entry);
+    // It fails for an entry without a copy.
+    Result<Object> object = DecodeObject(entry.value);
+    if (!object) return std::nullopt;
+    bytes += entry.value.size();
+    const bool is_last = &entry == &read->entries.back();
+    if (is_last ? read->more : bytes >= range.bytes_max) page.through = entry.key;
+    AddToPage(std::move(entry.key), *std::move(object), &page);
+    if (page.through) break;
+  }
+  return page;
 }
 
 Async<Result<peer::GroupListing>> ListVersions(GroupContext* group, Range range) {

@@ -13,6 +13,14 @@ namespace dynamo::consistent {
 // `loaded` counts the page's bytes, and outlives the call. kOverloaded: as for LoadObjects.
 Async<Result<Page>> LoadPage(GroupContext* group, Range range, LoadedObjects* loaded);
 
+// Entries that the key index lacks. It holds only until the caller suspends.
+struct EmptyNames {
+  Bytes begin, end;
+};
+// As LoadPage for a small page. nullopt: that needs a wait or fails. `known_empty`: nullptr, or the reads of one bucket
+// in ascending partitions share it, so that one seek passes over all empty partitions.
+std::optional<Page> TryLoadPage(GroupContext* group, const Range& range, EmptyNames* known_empty);
+
 // The first keys of the range that have a value on this node, with their versions.
 Async<Result<peer::GroupListing>> ListVersions(GroupContext* group, Range range);
 

@@ -130,7 +130,7 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
     const bool has_majority = group_->majorities().AreReached([this](NodeId owner) { return shard_->IsUp(owner); });
     // The client of a change would rather wait than not know its outcome.
     const bool may_give_up = attempts->had_no_effect() || (!may_succeed && call->mode() != peer::GroupCall::CHANGE);
-    if (may_give_up && (has_majority ? fails_for_long : GivesUpWithoutMajority(patient_until))) break;
+    if (may_give_up && (has_majority ? fails_for_long : GivesUpWithoutMajority(call->mode(), patient_until))) break;
     asked.clear();
     attempts->next_at = shard_->Now() + backoff.NextJittered(shard_->env.random->rng());
   }
@@ -146,10 +146,13 @@ Async<Reply> Sender::Deliver(peer::GroupCall* call, TimePoint deadline) {
   co_return Fail({Errc::kTimeout, attempts->error.message, Effect::kPossible});
 }
 
-bool Sender::GivesUpWithoutMajority(TimePoint patient_until) {
+bool Sender::GivesUpWithoutMajority(peer::GroupCall::Mode mode, TimePoint patient_until) {
+  GroupEnv& env = *group_->env;
+  if (mode == peer::GroupCall::LEADER_READ && env.HasWaitedForTheseMembers()) return true;
   const TimePoint now = shard_->Now();
-  if (now < patient_until && now >= group_->env->refuses_at_once_until) return false;
-  group_->env->refuses_at_once_until = now + kWithoutMajorityMax;
+  if (now < patient_until && now >= env.refuses_at_once_until) return false;
+  env.refuses_at_once_until = now + kWithoutMajorityMax;
+  env.view_without_majority = shard_->view();
   return true;
 }
 

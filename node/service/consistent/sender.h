@@ -20,7 +20,8 @@ class Sender {
   // After this time without an answer, the next owner is asked to take over, unless the leader says that it is busy.
   static constexpr Duration kSilenceMax = std::chrono::milliseconds(500);
   // A call that has had no effect is refused after it has found no majority for this time. For as long after
-  // a refusal, the shard's calls do not wait for a majority, so that the waits of a pipeline do not add up.
+  // a refusal, the shard's calls do not wait for a majority, so that the waits of a pipeline do not add up. A
+  // LEADER_READ, which any owner may answer instead, does not wait again until other members are up.
   static constexpr Duration kWithoutMajorityMax = std::chrono::seconds(1);
 
   // `group` outlives it. `here` takes the calls for this node.
@@ -54,7 +55,7 @@ class Sender {
   void ResumeDeferred();
   // `call` outlives the coroutine.
   Async<Reply> Deliver(peer::GroupCall* call, TimePoint deadline);
-  bool GivesUpWithoutMajority(TimePoint patient_until);
+  bool GivesUpWithoutMajority(peer::GroupCall::Mode mode, TimePoint patient_until);
   void OnEnded(const Attempts& attempts, TimePoint began);
   // None: all owners that are up have been asked.
   NodeId NextOwner(const std::set<NodeId>& asked);

@@ -75,8 +75,9 @@ JournalPosition Journal::StoredHead(PartitionId partition) const {
 Async<Result<std::vector<Bytes>>> Journal::ReadChunks(PartitionId partition, JournalPosition* at, uint64_t through) {
   std::vector<Bytes> chunks;
   if (at->time == 0 || at->time >= through) co_return chunks;
-  auto stored = co_await shard_->env.storage->Scan(ColumnFamily::kNames, ChunkKey(partition, at->time + 1),
-                                                   ChunkKey(partition, through + 1), kChunksOfAPage, kBytesOfAPage);
+  auto stored =
+      co_await shard_->env.storage->ScanNames({ChunkKey(partition, at->time + 1), ChunkKey(partition, through + 1),
+                                               /*backward=*/false, kChunksOfAPage, kBytesOfAPage});
   if (!stored && stored.error().code != Errc::kCorrupt) co_return Fail(std::move(stored.error()));
   for (size_t i = 0; stored && i < stored->size(); ++i) {
     const Result<JournalChunk> chunk = DecodeChunk((*stored)[i].value);
@@ -256,9 +257,9 @@ Async<> Journal::Trim(PartitionId partition) {
   }
   const auto may_go = [&](uint64_t time) { return time <= passed || (time <= old && IsTooLong(part)); };
   while (part.state.chunk_bytes > 0 && may_go(part.oldest) && !hurried_) {
-    const auto page = co_await storage->Scan(ColumnFamily::kNames, ChunkKey(partition, part.state.trimmed + 1),
-                                             ChunkKey(partition, UINT64_MAX), kTrimmedChunksAtOnce,
-                                             shard_->config->background_page_bytes);
+    const auto page =
+        co_await storage->ScanNames({ChunkKey(partition, part.state.trimmed + 1), ChunkKey(partition, UINT64_MAX),
+                                     /*backward=*/false, kTrimmedChunksAtOnce, shard_->config->background_page_bytes});
     if (!page || storage->refuses_writes()) co_return;
     const Result<KeyLocks::Guard> alone = co_await storing_.Lock();
     if (!alone) co_return;

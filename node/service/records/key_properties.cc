@@ -66,6 +66,12 @@ bool IsBackedUp(const ObjectKey& key) {
   return !IsOrdered(key) || kind == table::BucketKind::kCatalog || kind == table::BucketKind::kItems;
 }
 
+bool IsReadInRanges(const ObjectKey& key) {
+  using enum table::BucketKind;
+  const table::BucketKind kind = table::KindOf(key.bucket);
+  return IsOrdered(key) && kind != kFences && kind != kMarks && kind != kPrepared;
+}
+
 bool IsReadWithNeighbours(const ObjectKey& key) {
   if (table::KindOf(key.bucket) == table::BucketKind::kPartsOfRedisKeys) return false;
   return !IsReadOnce(key) && !table::IsWholeCollection(key.bucket, key.key);

@@ -29,6 +29,8 @@ Status CheckAllowMult(const ShardContext& shard, const ObjectKey& bucket, bool b
 Status CheckOpenToClients(const ShardContext& shard, const ObjectKey& key);
 // Of tables a backup has only the definitions and the items. A restore builds the rest again.
 bool IsBackedUp(const ObjectKey& key);
+// Whether a call may read the key as a part of a range. Its entry in the key index then follows each change.
+bool IsReadInRanges(const ObjectKey& key);
 // For a key in an ordered bucket. False: only a walk through the whole bucket reads it together with other keys.
 bool IsReadWithNeighbours(const ObjectKey& key);
 // For a key in an ordered bucket. At most one owner reads the value before it is deleted, so no copy of it pays.

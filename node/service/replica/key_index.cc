@@ -81,7 +81,7 @@ WriteOp KeyIndex::NameOp(std::string_view storage_key, bool has_value) const {
 
 void KeyIndex::OnWrite(const PlacedKey& key, ValuePresence change, WriteOps* ops) {
   if (collecting_ == key.partition) written_.insert(key.position);
-  if (change.after && IsOrdered(key.key)) {
+  if (change.after && IsReadInRanges(key.key)) {
     const auto put = std::find_if(ops->rbegin(), ops->rend(), [&key](const WriteOp& op) {
       return op.family == ColumnFamily::kObjects && op.key == key.storage_key;
     });
@@ -120,7 +120,7 @@ Async<> KeyIndex::Run(std::function<Async<Status>(PartitionId)> prepare) {
 void KeyIndex::AddCollected(const KeyValue& object, WriteOps* ops) const {
   ops->push_back(NameOp(object.key, /*has_value=*/true));
   const Result<KeyPtr> key = PlaceStorageKey(object.key, shard_->topology());
-  if (key && IsOrdered((*key)->key)) ops->back().value = OrderedEntryOf((*key)->key, object.value);
+  if (key && IsReadInRanges((*key)->key)) ops->back().value = OrderedEntryOf((*key)->key, object.value);
   auto note = key ? ExpiryNote(prefix_, **key, object.value, shard_->CorrectedWallTime()) : std::nullopt;
   if (note) ops->push_back(std::move(*note));
 }

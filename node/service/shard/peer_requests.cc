@@ -26,6 +26,7 @@ uint64_t EpochOf(const peer::Request& request) {
   if (request.has_replica_get()) return request.replica_get().epoch();
   if (request.has_group()) return request.group().range().epoch();
   if (request.has_group_votes()) return request.group_votes().range().epoch();
+  if (request.has_group_reads()) return request.group_reads().range().epoch();
   if (request.has_group_steps()) return request.group_steps().range().epoch();
   if (request.has_names_get()) return request.names_get().epoch();
   if (request.has_transfer_get()) return request.transfer_get().range().epoch();

@@ -263,6 +263,7 @@ void DrawConsistent(Rng rng, bool always, Plan* plan) {
   if (!(rng.Chance(2.0 / 3) && repairs) && !always) return;
   if (!repairs) service.anti_entropy_interval = std::chrono::seconds(20);
   service.catches_up = rng.Chance(0.5);
+  service.lazy_from_steps_per_second = service.catches_up ? 0 : 20;
   ConsistentPlan& consistent = plan->consistent;
   consistent.clients = static_cast<int>(rng.Between(3, 8));
   consistent.n_val = plan->cluster.n_val % 2 == 0 ? 3 : plan->cluster.n_val;

@@ -37,6 +37,7 @@ Plan DrawStorm(Rng rng) {
   service.reap_age_min = 0s;
   service.departure_grace = 100ms;
   service.catches_up = rng.Chance(0.5);
+  service.lazy_from_steps_per_second = service.catches_up ? 0 : 20;
   plan.consistent = {.clients = 10,
                      .partitions = 1,
                      .think_max = DrawOf<Duration>(rng, {100ms, 500ms}),

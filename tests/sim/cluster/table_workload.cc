@@ -126,11 +126,17 @@ Async<Status> TableWorkload::Use(Rng rng, table::TableHandler* tables) {
   if (!table) co_return Fail(table.error());
   if (rng.Chance(0.75)) co_return co_await Write(rng, tables, *table);
   if (rng.Chance(0.7)) co_return co_await ReadPages(rng, tables, *table);
-  const table::Item key = table::ItemWith(DrawTableKey(rng));
+  std::vector<table::Item> keys(1 + rng.Below(3));
+  for (table::Item& key : keys) key = table::ItemWith(DrawTableKey(rng));
   const uint64_t began = ++events_;
-  const Result<table::Got> got = co_await tables->Get(*table, key, {}, /*consistent=*/true, tables->NewDeadline());
-  ++(got ? counts_.reads : counts_.reads_failed);
-  if (got) histories_[(*table)->schema().id].items[key].reads.push_back({got->item.value_or(""), began, ++events_});
+  const std::vector<Result<table::Got>> items =
+      co_await tables->GetEach(*table, keys, {}, /*consistent=*/true, tables->NewDeadline());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const Result<table::Got>& got = items[i];
+    ++(got ? counts_.reads : counts_.reads_failed);
+    if (got)
+      histories_[(*table)->schema().id].items[keys[i]].reads.push_back({got->item.value_or(""), began, ++events_});
+  }
   co_return Status{};
 }
 

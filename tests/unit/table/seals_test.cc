@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "node/core/table/item/codec.h"
+
 namespace dynamo::table {
 namespace {
 
@@ -59,6 +61,33 @@ TEST_F(SealedPartition, KeepsTheFeedUntilTheReaderHasPassedIt) {
   Apply({0, kReader, Seal::Action::kEnd});
   EXPECT_FALSE(fence_.Logs());
   EXPECT_EQ(fence_.Floor(), EndOfVersion(layout_, 0, 100));
+}
+
+TEST_F(SealedPartition, KeepsItsFenceWithoutNewEntriesUntilAQuarterOfTheLeaseIsUsed) {
+  const FeedMark begun = Begin(kReader).end;
+  const FeedMark later = Renew(kReader).end;
+  const Bytes stored = Encode(fence_);
+  time_ += kLease / 4 - 1;
+  EXPECT_EQ(Renew(kReader, later).cursor.value().version, begun.version);
+  EXPECT_EQ(Encode(fence_), stored);
+  ++time_;
+  EXPECT_EQ(Renew(kReader, later).cursor.value().version, later.version);
+  EXPECT_EQ(fence_.cursors.front().lease.value().until_us, time_ + kLease);
+}
+
+TEST_F(SealedPartition, PassesEntriesThatOnlyTheRelayHasRead) {
+  Begin(kReader);
+  fence_.MoveCursor({FeedCursor::kRelay, layout_.FeedEntry(0, ++version_, 0).key});
+  Renew(kReader, Renew(kReader).end);
+  EXPECT_EQ(fence_.Floor(), fence_.CursorOf(FeedCursor::kRelay));
+}
+
+TEST_F(SealedPartition, TakesManyVersionsWithoutEntriesForNoLoss) {
+  Begin(kReader);
+  for (int round = 0; round < 8; ++round) {
+    version_ += uint64_t{1} << 29;
+    ASSERT_TRUE(Renew(kReader, Renew(kReader).end).cursor) << round;
+  }
 }
 
 TEST_F(SealedPartition, DropsOnlyTheReaderWithTooLargeABacklog) {

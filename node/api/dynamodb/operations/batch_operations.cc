@@ -1,5 +1,5 @@
-// Batches: all of a batch is checked first, and then each item is one call. An item whose call fails is returned as
-// unprocessed, and the batch fails only if all calls do.
+// Batches: all of a batch is checked first, and then each item is read or written on its own. An item that fails is
+// returned as unprocessed, and the batch fails only if all items do.
 #include <boost/json/serialize.hpp>
 #include <set>
 
@@ -109,9 +109,22 @@ Answer FinishBatch(const TableFigures& figures, std::vector<TableBatch> batches,
   return std::move(out += '}');
 }
 
-Async<Result<table::Got>> GetOfBatch(const Request& request, const TableBatch& batch, size_t entry, size_t bytes_max) {
-  return request.tables->Get(batch.table, batch.items[entry], {batch.projection, bytes_max},
-                             batch.given["ConsistentRead"].flag(), request.deadline);
+Async<std::vector<Result<table::Got>>> GetSmallItems(const Request& request, const TableBatch& batch) {
+  return request.tables->GetEach(batch.table, batch.items, {batch.projection, kSmallItemBytes},
+                                 batch.given["ConsistentRead"].flag(), request.deadline);
+}
+
+Async<Result<table::Got>> GetLargeItem(const Request& request, const TableBatch& batch, size_t entry) {
+  return request.tables->Get(batch.table, batch.items[entry], {batch.projection}, batch.given["ConsistentRead"].flag(),
+                             request.deadline);
+}
+
+size_t BytesOfItems(const std::vector<std::vector<Result<table::Got>>>& of_tables) {
+  size_t bytes = 0;
+  for (const std::vector<Result<table::Got>>& items : of_tables) {
+    for (const Result<table::Got>& got : items) bytes += got && got->item ? got->item->size() : 0;
+  }
+  return bytes;
 }
 
 Async<Result<table::Written>> WriteOfBatch(Request* request, table::TablePtr table, Parameter entry, table::Item item) {
@@ -135,24 +148,24 @@ Async<Answer> BatchGetItem(Request* request) {
   if (Status room = co_await request->AwaitMemory(); !room) co_return Fail(std::move(room.error()));
   Result<std::vector<TableBatch>> batches = co_await ReadBatch(request, /*writes=*/false);
   if (!batches) co_return Fail(std::move(batches.error()));
-  std::vector<Async<Result<table::Got>>> gets;
-  for (const TableBatch& batch : *batches) {
-    for (size_t i = 0; i < batch.items.size(); ++i) gets.push_back(GetOfBatch(*request, batch, i, kSmallItemBytes));
-  }
-  std::vector<Result<table::Got>> results = co_await AwaitAll(request->env->scope, std::move(gets));
-  auto result = results.begin();
+  std::vector<Async<std::vector<Result<table::Got>>>> gets;
+  for (const TableBatch& batch : *batches) gets.push_back(GetSmallItems(*request, batch));
+  std::vector<std::vector<Result<table::Got>>> results = co_await AwaitAll(request->env->scope, std::move(gets));
+  auto of_table = results.begin();
   Error failure;
   bool goes_on = true;
   TableFigures figures(request);
   std::string out = R"({"Responses":{)";
+  out.reserve(JsonBytesFor(BytesOfItems(results)));
   for (TableBatch& batch : *batches) {
+    std::vector<Result<table::Got>>& items = *of_table++;
     *Member(batch.name, &out) += '[';
     for (size_t i = 0; i < batch.items.size(); ++i) {
-      Result<table::Got> got = std::move(*result++);
+      Result<table::Got> got = std::move(items[i]);
       goes_on =
           goes_on && out.size() + table::kItemSizeMax <= kBatchAnswerBytesMax && request->GrowMemory(2 * out.size());
       if (goes_on && !got && got.error().code == Errc::kTooLarge) {
-        got = co_await GetOfBatch(*request, batch, i, SIZE_MAX);
+        got = co_await GetLargeItem(*request, batch, i);
         if (got && got->item && !request->GrowMemory(2 * out.size() + MeasureJson(table::AsMap(*got->item))))
           got = Fail(Errc::kOverloaded, kTooManyBodies);
         goes_on = got.has_value();

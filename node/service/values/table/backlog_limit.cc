@@ -47,6 +47,11 @@ void BacklogLimit::OnFence(PartitionId partition, const Fence& fence) {
   known.cursors = fence.cursors;
 }
 
+void BacklogLimit::OnQuietSeal(PartitionId partition, consistent::Version passed) {
+  const consistent::Version before = std::exchange(quietly_passed_[partition], passed);
+  if (before != 0 && passed > before) advanced_at_ = shard_->Now();
+}
+
 void BacklogLimit::OnAppended() {
   constexpr Duration kReviewEvery = std::chrono::milliseconds(100);
   if (!readers_.empty() && shard_->Now() >= reviewed_at_ + kReviewEvery) Review();

@@ -27,6 +27,8 @@ class BacklogLimit {
   void Review();
   // Reviews more often, because a bulk load can pass both limits within a second.
   void OnAppended();
+  // The reader has passed this version of a partition without new entries, whose cursor stays.
+  void OnQuietSeal(PartitionId partition, consistent::Version passed);
   // A reader with a larger backlog in a partition is dropped. While the node is above its limit, that is the mean.
   uint64_t PartitionMax() const;
 
@@ -40,6 +42,7 @@ class BacklogLimit {
   Gauge &bytes_, &limit_;                 // Of the node. A limit of 0 is unknown.
   std::map<PartitionId, Fence> readers_;  // Only the cursors, of the partitions that keep each change.
   int64_t counted_ = 0;                   // This shard's part of the gauge.
+  std::map<PartitionId, consistent::Version> quietly_passed_;
   TimePoint reviewed_at_{};
   std::optional<TimePoint> advanced_at_;  // The slowest reader of any partition.
 };

@@ -16,6 +16,14 @@ void AddKeysOfReplica(const Table& table, const consistent::Call& call, std::vec
   }
 }
 
+// The revision and the schema follow the verb.
+Bytes FencedArguments(const Table& table, const Bytes& arguments) {
+  Bytes fenced;
+  fenced.reserve(arguments.size() + table.revision_and_schema.size());
+  fenced.append(arguments, 0, 1).append(table.revision_and_schema).append(arguments, 1);
+  return fenced;
+}
+
 }  // namespace
 
 Async<Status> Catalog::CheckType() {
@@ -233,8 +241,7 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     attempt.keys.insert(attempt.keys.end(), call->keys.begin(), call->keys.end());
     if (table->schema().replica && NeedsReplica(static_cast<Verb>(arguments.front())))
       AddKeysOfReplica(*table, *call, &attempt.keys);
-    attempt.arguments.reserve(arguments.size() + table->revision_and_schema.size());
-    attempt.arguments.append(arguments, 0, 1).append(table->revision_and_schema).append(arguments, 1);
+    attempt.arguments = FencedArguments(*table, arguments);
     consistent::Reply reply = co_await calls_->Run(std::move(attempt));
     if (reply) co_return reply;
     const Errc code = reply.error().code;
@@ -250,6 +257,21 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
       co_return Fail(newer.error().code == Errc::kTimeout ? newer.error().WithCode(Errc::kUnavailable) : newer.error());
     table = *std::move(newer);
   }
+}
+
+Async<consistent::WideReplies> Catalog::ReadWideFenced(TablePtr table, consistent::WideRead read) {
+  read.arguments = FencedArguments(*table, read.arguments);
+  // A leader may copy the arguments for each part, and only a call waits for room.
+  if (read.arguments.size() > ValueRoom::kUncountedBytes) co_return consistent::WideReplies(read.parts.size());
+  shard_->env.scope->trace().tenant = TenantOf(kTablesType, table->definition.name);
+  read.deadline = calls_->ShortlyBefore(std::min(read.deadline, calls_->NewDeadline()));
+  for (consistent::WideRead::Part& part : read.parts)
+    part.keys.insert(part.keys.begin(), table->layout.Fence(part.partition));
+  consistent::WideReplies replies = co_await calls_->ReadWide(std::move(read));
+  for (std::optional<consistent::Reply>& reply : replies) {
+    if (reply && !*reply && reply->error().code != Errc::kTooLarge) reply.reset();
+  }
+  co_return replies;
 }
 
 }  // namespace dynamo::table

@@ -47,6 +47,8 @@ class Catalog {
   // the fence refuses it. Without a majority, any owner answers a LEADER_READ. `index_id`: the call needs that index.
   // `call` outlives the coroutine.
   Async<consistent::Reply> RunFenced(TablePtr table, const consistent::Call* call, uint64_t index_id = 0);
+  // The same for a wide read, which is not repeated: a part that the fence refuses has no reply.
+  Async<consistent::WideReplies> ReadWideFenced(TablePtr table, consistent::WideRead read);
 
  private:
   static constexpr size_t kWaitingMax = 1u << 16;

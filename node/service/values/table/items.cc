@@ -12,6 +12,8 @@ namespace dynamo::table {
 namespace {
 
 constexpr size_t kItemsOfIndexAtOnce = 8;
+// Of a page that has found no item so far.
+constexpr size_t kEmptyPartitionsAtOnce = 256;
 // A long page ends rather than misses its deadline. A short one does not: applications with little data do not page.
 constexpr uint64_t kItemsOfALongPage = 1000;
 
@@ -38,6 +40,44 @@ Async<Result<Reply>> ReadPastLocks(Catalog* catalog, TablePtr table, consistent:
   co_return (co_await catalog->RunFenced(std::move(table), &call, index_id)).and_then(Decode<Reply>);
 }
 
+template <class Arguments>
+consistent::WideRead WideReadOf(const Arguments& arguments, bool consistent, TimePoint deadline) {
+  return {kTablesType, consistent::ProcedureId::kTable, Encode(Arguments::kVerb, arguments), ReadMode(consistent),
+          deadline};
+}
+
+consistent::Call CallOfPart(const consistent::WideRead& read, const consistent::WideRead::Part& part) {
+  consistent::Call call{{read.type, part.partition}, part.keys, read.procedure, read.arguments, read.mode};
+  call.range = part.range;
+  call.is_part = read.parts.size() > 1;
+  return Until(read.deadline, std::move(call));
+}
+
+// By part. The parts that the wide read leaves open, and those that meet locks, are calls.
+template <class Reply>
+Async<std::vector<Result<Reply>>> ReadEach(Catalog* catalog, TablePtr table, consistent::WideRead read,
+                                           uint64_t index_id = 0) {
+  std::vector<Result<Reply>> replies(read.parts.size());
+  if (read.parts.size() == 1) {
+    replies.front() = co_await ReadPastLocks<Reply>(catalog, table, CallOfPart(read, read.parts.front()), index_id);
+    co_return replies;
+  }
+  const consistent::WideReplies wide = co_await catalog->ReadWideFenced(table, read);
+  std::vector<size_t> open;
+  std::vector<Async<Result<Reply>>> calls;
+  for (size_t place = 0; place < replies.size(); ++place) {
+    Result<Reply>& reply = replies[place];
+    if (wide[place]) reply = wide[place]->and_then(Decode<Reply>);
+    const bool meets_locks = read.mode == peer::GroupCall::READ && reply && !reply->locks.empty();
+    if (wide[place] && !meets_locks) continue;
+    open.push_back(place);
+    calls.push_back(ReadPastLocks<Reply>(catalog, table, CallOfPart(read, read.parts[place]), index_id));
+  }
+  std::vector<Result<Reply>> called = co_await AwaitAll(catalog->calls()->shard()->env.scope, std::move(calls));
+  for (size_t i = 0; i < open.size(); ++i) replies[open[i]] = std::move(called[i]);
+  co_return replies;
+}
+
 template <class Get>
 Async<Result<typename Get::Reply>> ReadOne(Catalog* catalog, TablePtr table, Item key, Get get, bool consistent,
                                            TimePoint deadline) {
@@ -60,13 +100,8 @@ class PageReader {
 
   Async<Result<ItemPage>> Read() {
     for (uint64_t width = 1; !IsFull() && !at_end_ && !request_.range.empty();) {
-      std::vector<Async<Result<Selected>>> calls = Ask(width);
-      std::vector<Result<Selected>> replies;
-      if (calls.size() == 1) {
-        replies.push_back(co_await std::move(calls.front()));
-      } else {
-        replies = co_await AwaitAll(shard_->env.scope, std::move(calls));
-      }
+      std::vector<Result<Selected>> replies =
+          co_await ReadEach<Selected>(catalog_, table_, NextPartitions(width), request_.select.index_id);
       const uint64_t size_before = all().size, scanned_before = all().scanned;
       size_t whole = 0;
       for (; whole < replies.size() && !IsFull(); ++whole) {
@@ -90,8 +125,9 @@ class PageReader {
           std::min(SizeLeft() / (1 + all().size - size_before),
                    all().scanned == scanned_before ? UINT64_MAX : ItemsLeft() / (all().scanned - scanned_before)) /
           2;
-      width =
-          whole < replies.size() ? 1 : std::clamp<uint64_t>(std::min(4 * width, fitting), 1, TableCalls::kCallsAtOnce);
+      const uint64_t wider = all().scanned == 0 ? std::min(16 * width, kEmptyPartitionsAtOnce)
+                                                : std::min(4 * width, TableCalls::kCallsAtOnce);
+      width = whole < replies.size() ? 1 : std::clamp<uint64_t>(fitting, 1, wider);
     }
     if (Status selected = request_.reads_items ? co_await SelectFetched() : Status{}; !selected)
       co_return Fail(std::move(selected.error()));
@@ -119,24 +155,21 @@ class PageReader {
   }
   PartitionId FirstPartition() const { return PartitionIn(request_.range.bucket, request_.range.begin); }
 
-  std::vector<Async<Result<Selected>>> Ask(uint64_t width) const {
+  // A partition that has more than its share of the page is read alone next, so that each page gets an item.
+  consistent::WideRead NextPartitions(uint64_t width) const {
     SelectItems select = request_.reads_items ? SelectItems{request_.select.index_id} : request_.select;
-    std::vector<Async<Result<Selected>>> calls;
-    size_t argument_bytes = 0;
-    for (PartitionId partition = FirstPartition(); calls.size() < width && partition < table_->layout.partitions();
+    select.may_exceed = width == 1;
+    select.size_max = SizeLeft() / width;
+    consistent::WideRead read = WideReadOf(select, request_.consistent, deadline_);
+    for (PartitionId partition = FirstPartition(); read.parts.size() < width && partition < table_->layout.partitions();
          ++partition) {
       Range part = request_.range.Within(partition);
-      if (part.empty() || argument_bytes > kPageSizeMax) break;
-      select.may_exceed = calls.empty();
-      select.size_max = calls.empty() ? SizeLeft() : SizeLeft() / width;
+      if (part.empty() || read.parts.size() * read.arguments.size() > kPageSizeMax) break;
       part.keys_max = static_cast<uint32_t>(std::min<uint64_t>(ItemsLeft(), consistent::kPageKeysMax));
       part.bytes_max = std::clamp(select.size_max, ValueRoom::kUncountedBytes, kSmallPageBytes);
-      consistent::Call call = Until(deadline_, CallOnRange(std::move(part), select, ReadMode(request_.consistent)));
-      call.is_part = width > 1;
-      argument_bytes += call.arguments.size();
-      calls.push_back(ReadPastLocks<Selected>(catalog_, table_, std::move(call), select.index_id));
+      read.parts.push_back({partition, {}, std::move(part)});
     }
-    return calls;
+    return read;
   }
 
   void GoOnAfter(const std::optional<Bytes>& through) {
@@ -240,6 +273,18 @@ Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem writ
 Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent,
                           TimePoint deadline) {
   return ReadOne(catalog, std::move(table), std::move(key), std::move(get), consistent, deadline);
+}
+
+Async<std::vector<Result<Got>>> GetEachOf(Catalog* catalog, TablePtr table, std::vector<Item> keys, GetItem get,
+                                          bool consistent, TimePoint deadline) {
+  consistent::WideRead read = WideReadOf(get, consistent, deadline);
+  for (const Item& key : keys) {
+    std::optional<KeyName> name = table->layout.NameOf(table->schema(), nullptr, key);
+    if (!name) co_return std::vector<Result<Got>>(keys.size(), Fail(WrongKey()));
+    const PartitionId partition = PartitionIn(name->bucket, name->key);
+    read.parts.push_back({partition, {*std::move(name)}});
+  }
+  co_return co_await ReadEach<Got>(catalog, std::move(table), std::move(read));
 }
 
 Async<Result<GotVersion>> GetOneVersion(Catalog* catalog, TablePtr table, Item key, GetVersion get,

@@ -14,6 +14,8 @@ consistent::Call CallOfWrite(KeyName name, const WriteItem& write, TimePoint dea
 
 Async<Result<Written>> WriteOne(Catalog* catalog, TablePtr table, WriteItem write, TimePoint deadline);
 Async<Result<Got>> GetOne(Catalog* catalog, TablePtr table, Item key, GetItem get, bool consistent, TimePoint deadline);
+Async<std::vector<Result<Got>>> GetEachOf(Catalog* catalog, TablePtr table, std::vector<Item> keys, GetItem get,
+                                          bool consistent, TimePoint deadline);
 Async<Result<GotVersion>> GetOneVersion(Catalog* catalog, TablePtr table, Item key, GetVersion get, TimePoint deadline);
 // The one loop of Query and Scan.
 Async<Result<ItemPage>> ReadPage(Catalog* catalog, TablePtr table, PageRequest request, TimePoint deadline);

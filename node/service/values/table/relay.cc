@@ -59,6 +59,7 @@ void Relay::StoreCursorSoon() {
 
 void Relay::Review() {
   job_.Review();
+  bytes_of_last_second_ = std::exchange(bytes_of_this_second_, 0);
   if (++reviews_ % kSecondsBetweenCursors == 0) StoreCursorSoon();
   if (!job_.running()) oldest_us_ = 0;
   if (!job_.running() && !calls_->TermLed(partition_)) {
@@ -104,8 +105,12 @@ Async<Result<Records>> Relay::ReadFeed(Range feed) {
 
 Async<Result<Duration>> Relay::Turn() {
   const Range feed = FeedAfter(delivered_);
-  Result<ValueRoom::Share> room = co_await calls_->shard()->memory.background.Await(
-      std::max(feed.bytes_max, std::exchange(room_wanted_, 0)), calls_->shard()->Now() + kDelayMax);
+  // Most relays of a shard may be waiting for lazy deliveries, so each takes room only for what it expects.
+  const bool expects_tail =
+      followed_term_ && followed_term_ == calls_->TermLed(partition_) && !tail_has_gap_ && parked_.empty();
+  const size_t bytes = std::max(expects_tail ? tail_bytes_ : feed.bytes_max, std::exchange(room_wanted_, 0));
+  Result<ValueRoom::Share> room =
+      co_await calls_->shard()->memory.background.Await(bytes, calls_->shard()->Now() + kDelayMax);
   if (!room) co_return Fail(room.error());
   // A turn that ends early leaves no followed term, so the next one reads.
   const std::optional<Ballot> term = calls_->TermLed(partition_);
@@ -119,6 +124,7 @@ Async<Result<Duration>> Relay::Turn() {
   }
   std::vector<Record>& records = page->records;
   std::erase_if(records, [this](const Record& record) { return record.key <= delivered_; });
+  bytes_of_this_second_ += BytesOfValues(records);
   for (FeedPlace next; next.record < records.size();) {
     oldest_us_ = records[next.record].written_us;
     Result<Deliveries> batch = NextDeliveries(records, next, Deliveries::kBytesMax);
@@ -147,6 +153,11 @@ Async<Result<Duration>> Relay::Turn() {
   co_return has_backlog_ ? Job::kNoPause : Job::kUntilWoken;
 }
 
+bool Relay::MayBeLazy() const {
+  constexpr size_t kBytesOfASecondMax = 128u << 10;
+  return !has_backlog_ && std::max(bytes_of_this_second_, bytes_of_last_second_) <= kBytesOfASecondMax;
+}
+
 void Relay::ReportPace(const std::vector<Record>& passed) {
   const bool is_late = !passed.empty() && AgeOf(passed.front().written_us) > kBehindAfter;
   if (!has_backlog_ && !is_late) return calls_->followers().OnRelayCaughtUp(partition_);
@@ -162,6 +173,7 @@ Async<Status> Relay::DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes
       advance.parkings.push_back({target, std::move(deliver)});
     } else {
       calls.push_back(CallOn({calls_->layout().Mark(target, partition_)}, deliver));
+      calls.back().is_lazy = MayBeLazy();
       asked.push_back(target);
     }
   }

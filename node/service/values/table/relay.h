@@ -52,6 +52,8 @@ class Relay {
   Async<Result<Records>> ReadFeed(Range feed);
   Range FeedAfter(const Bytes& key) const;
   void Adopt(const Fence& fence);
+  // Whether so few entries come that the tail holds those of a lazy delivery's wait.
+  bool MayBeLazy() const;
   void ReportPace(const std::vector<Record>& passed);
   // `through`: the last entry that the batch completes, or an earlier one.
   Async<Status> DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes through);
@@ -72,6 +74,7 @@ class Relay {
   uint32_t reviews_ = partition_;          // The partitions take turns.
   bool store_due_ = false, has_backlog_ = false;
   WallMicros oldest_us_ = 0;
+  size_t bytes_of_this_second_ = 0, bytes_of_last_second_ = 0;  // Of the entries that it has taken.
 
   // Rule 6. In this term, all entries after `delivered_` are in the tail, unless that has a gap.
   std::optional<Ballot> followed_term_;

@@ -24,6 +24,39 @@ Async<consistent::Reply> TableCalls::Run(consistent::Call call) {
                                                   std::move(work));
 }
 
+Async<consistent::WideReplies> TableCalls::ReadWide(consistent::WideRead read) {
+  std::vector<consistent::WideRead::Part> parts = std::exchange(read.parts, {});
+  std::map<ShardIndex, std::vector<size_t>> places;
+  for (size_t place = 0; place < parts.size(); ++place)
+    places[shard_->ShardOf(parts[place].partition)].push_back(place);
+  std::vector<Async<Result<consistent::WideReplies>>> reads;
+  for (const auto& [index, of_shard] : places) {
+    consistent::WideRead own = read;
+    for (const size_t place : of_shard) own.parts.push_back(std::move(parts[place]));
+    reads.push_back(ReadWideAt(index, std::move(own)));
+  }
+  std::vector<Result<consistent::WideReplies>> of_shards = co_await AwaitAll(shard_->env.scope, std::move(reads));
+  consistent::WideReplies replies(parts.size());
+  auto next = of_shards.begin();
+  for (const auto& [index, of_shard] : places) {
+    Result<consistent::WideReplies>& own = *next++;
+    for (size_t i = 0; own && i < of_shard.size(); ++i) replies[of_shard[i]] = std::move((*own)[i]);
+  }
+  co_return replies;
+}
+
+Async<Result<consistent::WideReplies>> TableCalls::ReadWideAt(ShardIndex index, consistent::WideRead read) {
+  if (Status serving = shard_->CheckServing(); !serving) co_return Fail(std::move(serving.error()));
+  TableCalls* const there = of_shard_(index);
+  if (there == this) co_return co_await groups_->ReadWide(std::move(read));
+  const TimePoint deadline = read.deadline + kShardGrace;
+  ShardWork<Result<consistent::WideReplies>> work = [there, index, read = std::move(read)]() mutable {
+    return there->ReadWideAt(index, std::move(read));
+  };
+  co_return co_await CallShard<Result<consistent::WideReplies>>(shard_->env, there->shard_->env, index, deadline,
+                                                                std::move(work));
+}
+
 void TableCalls::OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished, Duration copying_for) {
   // A slow destination takes seconds for each file.
   static constexpr Duration kFarBehindAfter = std::chrono::seconds(5), kFarBehindFor = std::chrono::seconds(20);

@@ -88,6 +88,8 @@ class TableCalls {
 
   // As Groups::Run. The call of a job has no deadline, and gets a new one.
   Async<consistent::Reply> Run(consistent::Call call);
+  // As Groups::ReadWide, for any partitions.
+  Async<consistent::WideReplies> ReadWide(consistent::WideRead read);
   // Runs some at a time. The replies are in the order of the calls.
   Async<std::vector<consistent::Reply>> RunEach(std::vector<consistent::Call> calls);
   // The same for the relays, which take turns: together they could send so much that healthy targets seem late.
@@ -119,9 +121,12 @@ class TableCalls {
   static constexpr size_t kCallsAtOnce = 64;
 
  private:
-  static constexpr size_t kDeliveriesAtOnce = 128;
+  // Most of them wait lazily at their targets. The room of the relays limits their bytes.
+  static constexpr size_t kDeliveriesAtOnce = 512;
 
   Async<Result<bool>> LeadsHere(PartitionId partition);
+  // `read` has only partitions of the shard.
+  Async<Result<consistent::WideReplies>> ReadWideAt(ShardIndex index, consistent::WideRead read);
   // `reply` outlives these coroutines.
   Async<> RunInto(consistent::Call call, consistent::Reply* reply);
   Async<> DeliverInto(consistent::Call call, consistent::Reply* reply);

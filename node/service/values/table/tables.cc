@@ -215,6 +215,7 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
   if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
   if (surroundings.added_to_feed) parts_->backlog.OnAppended();
+  if (surroundings.passed_by_reader) parts_->backlog.OnQuietSeal(view->partition(), *surroundings.passed_by_reader);
   if (surroundings.added_lock && jobs != nullptr) jobs->locks.OnLocked();
   if (auto* const probed = surroundings.probed_prefix ? parts_->JobsOf(*surroundings.probed_prefix) : nullptr)
     probed->relay.StoreCursorSoon();
@@ -348,6 +349,15 @@ Async<Result<Got>> Tables::Get(TablePtr table, Item key, GetItem get, bool consi
       co_await GetOne(&parts_->catalog, std::move(table), std::move(key), std::move(get), consistent, deadline);
   OnServed(Operation::kGet, got ? nullptr : &got.error(), began);
   co_return got;
+}
+
+Async<std::vector<Result<Got>>> Tables::GetEach(TablePtr table, std::vector<Item> keys, GetItem get, bool consistent,
+                                                TimePoint deadline) {
+  const TimePoint began = shard_->Now();
+  std::vector<Result<Got>> items =
+      co_await GetEachOf(&parts_->catalog, std::move(table), std::move(keys), std::move(get), consistent, deadline);
+  for (const Result<Got>& got : items) OnServed(Operation::kGet, got ? nullptr : &got.error(), began);
+  co_return items;
 }
 
 Async<Result<ItemPage>> Tables::Read(TablePtr table, PageRequest request, TimePoint deadline) {

@@ -44,6 +44,8 @@ class Tables final : public TableHandler {
   Async<Result<Definition>> Replace(TablePtr table, Definition next, TimePoint deadline) override;
   Async<Result<Written>> Write(TablePtr table, WriteItem write, TimePoint deadline) override;
   Async<Result<Got>> Get(TablePtr table, Item key, GetItem get, bool consistent, TimePoint deadline) override;
+  Async<std::vector<Result<Got>>> GetEach(TablePtr table, std::vector<Item> keys, GetItem get, bool consistent,
+                                          TimePoint deadline) override;
   Async<Result<ItemPage>> Read(TablePtr table, PageRequest request, TimePoint deadline) override;
   Async<Result<Transacted>> Transact(std::vector<TableWrite> writes, Bytes token, TimePoint deadline) override;
   Async<Result<std::vector<std::optional<Got>>>> GetTogether(std::vector<TableGet> gets, size_t bytes_max,

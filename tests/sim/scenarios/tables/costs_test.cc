@@ -2,7 +2,7 @@
 #include <iostream>
 
 #include "node/env/async/task_group.h"
-#include "tests/sim/scenarios/tables/orders_cluster.h"
+#include "tests/sim/scenarios/tables/logged_cluster.h"
 
 namespace dynamo::sim {
 namespace {
@@ -15,7 +15,7 @@ struct WriteCosts {
 
 class CountedTable : public OrdersCluster {
  public:
-  explicit CountedTable(table::Schema schema) : OrdersCluster(Config(), /*n_val=*/3) {
+  explicit CountedTable(table::Schema schema, std::string_view bug = kNoBug) : OrdersCluster(Config(bug), /*n_val=*/3) {
     Must(On(tables().Create({"counted", std::move(schema)}, tables().NewDeadline())));
     table = Must(On(tables().Load("counted", tables().NewDeadline())));
   }
@@ -36,13 +36,24 @@ class CountedTable : public OrdersCluster {
     return costs;
   }
 
+  void KeepWritingFor(Duration duration) {
+    for (const TimePoint until = now() + duration; now() < until;) WriteMany(/*items=*/0);
+  }
+  // Whether the table's last index has an entry for each item so soon.
+  bool IndexIsWholeAfter(Duration duration) {
+    RunFor(duration);
+    orders = table;
+    return std::ssize(Scan(global())) == written_;
+  }
+
   table::TablePtr table;
 
  private:
   static constexpr int kAtOnce = 16;
 
-  static SimClusterConfig Config() {
+  static SimClusterConfig Config(std::string_view bug) {
     SimClusterConfig config = ConsistentCluster::Config(/*members=*/3);
+    config.planted = bug;
     config.partitions = 64;
     config.disk.memory_misses = 0;
     config.service.membership.volume_mark_interval = std::chrono::hours(1);  // Marks follow the time, not the writes.
@@ -104,6 +115,43 @@ TEST(WriteCosts, OfAPutItem) {
 TEST(WriteCosts, RelayDoesNotReadItsFeed) {
   EXPECT_LE(CountedTable({.key = kKeyWithSort, .indexes = {table::ByTag()}}).CostsOfOne().scans, 0.2);
   EXPECT_LE(CountedTable({.key = kKeyWithSort, .stream = table::WithBothImages("all")}).CostsOfOne().scans, 0.2);
+}
+
+TEST(WriteCosts, UnderLoadDeliveriesShareTheStepsOfClients) {
+  CountedTable cluster({.key = kKeyWithSort, .indexes = {table::ByTag()}});
+  cluster.KeepWritingFor(2s);
+  const WriteCosts costs = cluster.CostsOfOne();
+  EXPECT_LE(costs.steps, 1.3);
+  EXPECT_LE(costs.entries, 31);
+}
+
+TEST(WriteCosts, DeliveryThatFindsNoStepToShareGetsItsOwn) {
+  for (const std::string_view planted : {kNoBug, std::string_view("lazy-change-waits-for-good")}) {
+    CountedTable cluster({.key = kKeyWithSort, .indexes = {table::ByTag()}}, planted);
+    cluster.KeepWritingFor(2s);
+    EXPECT_EQ(cluster.IndexIsWholeAfter(250ms), planted == kNoBug) << planted;
+  }
+}
+
+TEST(WriteCosts, WithoutLoadNoDeliveryWaits) {
+  OrdersCluster cluster;
+  cluster.Write(cluster.Order(1));
+  cluster.RunFor(3s);
+  cluster.Write(cluster.Order(2));
+  cluster.RunFor(40ms);
+  EXPECT_TRUE(cluster.Stores(cluster.KeyOf(cluster.Order(2), cluster.global())));
+}
+
+TEST(WriteCosts, IdleLogStoresNoObjectForAPartition) {
+  SimClusterConfig config = LoggedCluster::Config();
+  config.partitions = 64;
+  LoggedCluster cluster(config);
+  cluster.StartLog();
+  cluster.RunFor(10s);
+  const uint64_t before = cluster.node(0).disk().written_ops(ColumnFamily::kObjects);
+  cluster.Logged();
+  cluster.RunFor(10s);
+  EXPECT_LT(cluster.node(0).disk().written_ops(ColumnFamily::kObjects) - before, config.partitions);
 }
 
 TEST(WriteCosts, TransactionInOnePartitionTakesOneStepBesideThatOfItsToken) {

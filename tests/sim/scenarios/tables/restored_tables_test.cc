@@ -70,8 +70,9 @@ TEST(RestoredTables, AReplacementHasThemBeforeItsFirstWrite) {
 
 TEST(RestoredTables, HaveWholeIndexesWhenTheyBecomeActive) {
   const auto holds = [](OrdersCluster& cluster) {
-    const std::string tag = cluster.TagElsewhere();
-    for (int i = 0; i < 20; ++i) cluster.Write(cluster.Order(i, tag));
+    // Each entry has a key of its own, so some are at a slow node wherever the items of the copy are.
+    const auto order = [&cluster](int number) { return cluster.Order(number, std::to_string(number)); };
+    for (int i = 0; i < 20; ++i) cluster.Write(order(i));
     EXPECT_EQ(RunJob(cluster, 0, JobOf(BackupJob::Kind::kCreate)).error, "");
     // The entries of a copy have other owners than those of its source, so all links but one are slow.
     for (size_t index = 1; index < cluster.size(); ++index) cluster.node(index).disk().SetSlowness(30);
@@ -79,7 +80,7 @@ TEST(RestoredTables, HaveWholeIndexesWhenTheyBecomeActive) {
     cluster.orders = AwaitActive(cluster, "copy");
     size_t entries = 0;
     for (int i = 0; i < 20; ++i) {
-      const ObjectKey entry = cluster.KeyOf(cluster.Order(i, tag), cluster.global());
+      const ObjectKey entry = cluster.KeyOf(order(i), cluster.global());
       entries += cluster.Copies(entry) > 0 ? 1 : 0;
     }
     return entries == 20;
