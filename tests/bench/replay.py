@@ -6,6 +6,7 @@ import contextlib
 import select
 import socket
 import statistics
+import sys
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -38,17 +39,18 @@ DYNAMODB = Wire(_size_of_http, _is_whole_answer)
 @dataclass
 class _Connection:
     socket: socket.socket
+    request: bytes = b""
     sent_at: float = 0
     received: bytes = b""
 
 
 def replay(wire: Wire, endpoints: Sequence[Endpoint], requests: Sequence[bytes], connections: int) -> float:
-    """Returns the median latency in seconds. The first request that fails raises RuntimeError."""
-    waiting, latencies = iter(requests), list[float]()
+    """Returns the median latency in seconds. A request that meets overload is repeated, as by an SDK. Other failures raise RuntimeError."""
+    waiting, latencies, repeated = iter(requests), list[float](), 0
 
     def send_next(connection: _Connection) -> None:
         if (request := next(waiting, None)) is not None:
-            connection.sent_at = time.perf_counter()
+            connection.request, connection.sent_at = request, time.perf_counter()
             connection.socket.sendall(request)
 
     with contextlib.ExitStack() as stack:
@@ -70,9 +72,15 @@ def replay(wire: Wire, endpoints: Sequence[Endpoint], requests: Sequence[bytes],
                 connection.received += more
                 if wire.size_of(connection.received) != len(connection.received):
                     continue
-                latencies.append(time.perf_counter() - connection.sent_at)
-                if not wire.has_succeeded(connection.received):
-                    raise RuntimeError(f"a request has failed: {connection.received[:1000]!r}")
-                connection.received = b""
-                send_next(connection)
+                response, connection.received = connection.received, b""
+                if wire.has_succeeded(response):
+                    latencies.append(time.perf_counter() - connection.sent_at)
+                    send_next(connection)
+                elif b"overload" in response and repeated < len(requests):
+                    repeated += 1
+                    connection.socket.sendall(connection.request)
+                else:
+                    raise RuntimeError(f"a request has failed: {response[:1000]!r}")
+    if repeated:
+        print(f"warning: {endpoints[0][0]} and its peers have refused {repeated} of {len(requests)} requests as overload", file=sys.stderr)
     return statistics.median(latencies)
