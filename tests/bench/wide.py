@@ -48,7 +48,7 @@ KEYS_BY_VALUE_BYTES = {100: 10_000, 1000: 10_000, 300_000: 100}
 
 PAGE, HEADING = pathlib.Path(__file__).resolve().parents[2] / "docs" / "performance.md", "\n## Each request\n"
 SECTION = """
-This table has a command of its own:
+This table has a command and a run of its own, so do not compare its times with those above:
 
 <!-- not run: takes minutes -->
 ```sh
