@@ -50,12 +50,26 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
   if (admin.handler == nullptr) return;
   const auto pod = kube::InClusterConfig();
   admin_ = std::make_unique<AdminApi>(AdminApi::Sources{
-      admin.handler, admin.backups, apis_.env.metrics, admin.disk, admin.history, admin.cores, apis_.env.auth,
-      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr, pod ? pod->default_namespace : "",
+      admin.handler,
+      admin.backups,
+      apis_.env.metrics,
+      admin.disk,
+      admin.history,
+      admin.cores,
+      apis_.env.auth,
+      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr,
+      pod ? pod->default_namespace : "",
       std::bind_front(&DynamodbApi::Describe, &apis_.dynamodb),
-      std::bind_front(&DynamodbApi::AnswerConsole, &apis_.dynamodb), admin.sites, admin.usage,
+      std::bind_front(&DynamodbApi::AnswerConsole, &apis_.dynamodb),
+      admin.sites,
+      admin.usage,
       [this](std::string_view reports) { return apis_.env.rate_limits->Answer(reports, apis_.env.clock->Now()); },
-      admin.addresses, admin.setup, admin.auth, apis_.env.recovery, admin.client_register});
+      admin.addresses,
+      admin.setup,
+      admin.auth,
+      apis_.env.recovery,
+      admin.client_register,
+      apis_.env.tables});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   ApiLimits limits = apis_.env.limits;
   limits.object_bytes_max = limits.object_bytes_of_setting = kAdminBytesMax;

@@ -228,6 +228,11 @@ std::vector<Setting> TableSettings() {
   return {
       Advanced("stream-retention-ms", DYNAMO_FIELD(service.stream_retention),
                "Time for which the streams of tables keep their records, in milliseconds", 1000, kMostMs),
+      Advanced(
+          "upgrade-final-after-ms", DYNAMO_FIELD(service.upgrade_final_after),
+          "Time for which all members must have run this release before a node converts its tables, in milliseconds. "
+          "The conversion rules out a downgrade",
+          0, kMostMs),
       Advanced("dynamodb-enforce-throughput", DYNAMO_FIELD(dynamodb_enforce_throughput),
                "Refuse the requests that exceed the provisioned throughput or the on-demand maximum of a table or an "
                "index: true or false"),

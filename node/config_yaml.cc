@@ -8,7 +8,7 @@
 namespace dynamo {
 namespace {
 
-Result<Given> ReadValue(const YAML::Node& key, const YAML::Node& value, const std::string& file) {
+Result<Given> ReadGiven(const YAML::Node& key, const YAML::Node& value, const std::string& file) {
   const std::string& name = key.Scalar();
   const auto fail = [&](const YAML::Node& at, const char* what) {
     return Fail(YamlErrorAt(file, at.Mark(), fmt::format("{}: {}", name, what)));
@@ -44,7 +44,7 @@ Result<GivenSettings> ReadSettings(const YAML::Node& root, const std::string& fi
     }
     if (settings.contains(name))
       return Fail(YamlErrorAt(file, entry.first.Mark(), fmt::format("\"{}\" is given twice", name)));
-    auto given = ReadValue(entry.first, entry.second, file);
+    auto given = ReadGiven(entry.first, entry.second, file);
     if (!given) return Fail(std::move(given.error()));
     settings.emplace(name, std::move(*given));
   }

@@ -6,7 +6,6 @@
 #include <thread>
 #include <utility>
 
-#include "node/adapter/rocksdb/compaction/compaction_rest.h"
 #include "node/descriptors.h"
 
 namespace dynamo {
@@ -31,9 +30,6 @@ void ShardThread::Init(ShardIndex self, std::vector<ShardLoop*> loops, RocksdbSt
   backups_ = std::make_unique<ThreadBackupStorages>(&scope_, &clock_, backups, EnvironmentVariable);
   loop_.AtEndOfWakeUp([this] { transport_->Flush(); });
   loop_.AtEndOfWakeUp([this] { storage_->Commit(); });
-  loop_.AtEndOfWakeUp([this, rest = CompactionRest()]() mutable {
-    std::this_thread::sleep_for(rest.Due(storage_->holds_writes(), clock_.thread_time()));
-  });
 }
 
 void ShardThread::InitSites(TcpTransportOptions options, const Logger& log) {

@@ -83,7 +83,7 @@ Sizing::Sizing(const NodeConfig& config)
       shards * (service.object_cache_bytes + service.vclock_cache_entries * ObjectCache::kEntryBytes);
   shares.block_cache = store.block_cache_bytes;
   shares.write_buffers = kWriteBuffersMax * store.write_buffer_bytes;
-  shares.compactions = kLevel0TablesMax * store.bytes_of_a_merged_table();
+  shares.compactions = static_cast<uint64_t>(store.compactions_max) * store.bytes_of_a_compaction();
   shares.site_queues = 2 * service.site_queue_bytes_max;
   uint64_t others = 0;
   for (const MemoryShareName& share : kMemoryShareNames) others += shares.*share.bytes;

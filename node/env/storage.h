@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -46,6 +47,21 @@ struct KeyValue {
   Bytes value;
 };
 
+// The size of all keys and values, as Storage::Scan counts it.
+inline uint64_t BytesOf(const std::vector<KeyValue>& items) {
+  uint64_t bytes = 0;
+  for (const KeyValue& item : items) bytes += item.key.size() + item.value.size();
+  return bytes;
+}
+
+struct KeyInFamily {
+  ColumnFamily family = ColumnFamily::kObjects;
+  Bytes key;
+};
+
+// nullopt: the key is absent. kCorrupt: the value cannot be read.
+using ReadValue = Result<std::optional<Bytes>>;
+
 struct NamesScan {
   Bytes begin, end;       // `end` is greater.
   bool backward = false;  // From the last key before `end`.
@@ -82,6 +98,9 @@ class StorageScanner {
   // key + '\0'.
   virtual Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                                     size_t max_bytes) = 0;
+  // Returns the values of all keys, from one snapshot. The disk works on all of them at once. The caller knows that the
+  // values are few or small. No error of the whole is kCorrupt.
+  virtual Async<Result<std::vector<ReadValue>>> GetTogether(std::vector<KeyInFamily> keys) = 0;
 };
 
 class Storage : public StorageScanner {
@@ -103,8 +122,8 @@ class Storage : public StorageScanner {
   // The same if that is quick, and needs no wait for the disk. nullopt, also after an error: call ScanNames.
   virtual std::optional<std::vector<KeyValue>> TryScanNames(const NamesScan& scan) = 0;
 
-  // Scans within [begin, end) of this family see the writes for which Write has resumed by now, and no later ones. The
-  // disk keeps replaced values for as long as the snapshot exists. This storage outlives it.
+  // Reads within [begin, end) of this family, and those of names, see the writes for which Write has resumed by now,
+  // and no later ones. The disk keeps replaced values for as long as the snapshot exists. This storage outlives it.
   virtual std::unique_ptr<StorageScanner> OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) = 0;
 
   // Resumes once the operations are visible to reads. All writes that a shard makes in one wake-up are written
@@ -127,12 +146,23 @@ class Storage : public StorageScanner {
 
   virtual std::unique_ptr<BulkWrite> NewBulkWrite() = 0;
 
-  // About the bytes that a scan of the objects in [begin, end) reads, or fewer. `end` is as for Scan.
-  virtual Async<Result<uint64_t>> EstimateObjectBytes(Bytes begin, Bytes end) = 0;
+  // From now on release 0.3.0 refuses to open the store. Resumes once that is on stable storage.
+  virtual Async<Status> RaiseFormat() = 0;
+
+  // About the bytes that a scan of [begin, end) reads, or fewer. `end` is as for Scan.
+  virtual Async<Result<uint64_t>> EstimateBytes(ColumnFamily family, Bytes begin, Bytes end) = 0;
+  // About what the buckets with an id (core/version/ordered_bucket.h) take of the store's files, by their ids. It
+  // includes what is deleted and not compacted yet, and leaves out the latest writes.
+  virtual Async<Result<std::map<uint64_t, uint64_t>>> EstimateBytesOfBuckets() = 0;
+  // 0 while compactions keep up, and 1 shortly before the storage holds all writes for them. It takes a lock.
+  virtual double compaction_debt() const = 0;
 
   // Reports that all keys in [begin, end) are deleted, except for about `live_bytes`. The space of the others is given
-  // back soon, unless the process ends first. Changes no value. Not for names.
+  // back soon, unless the process ends first. Changes no value.
   virtual void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) = 0;
+  // Reports that about so many bytes of objects and names were deleted, which lie among others. An idle store gives
+  // their space back once they are a fiftieth of it.
+  virtual void OnDropped(uint64_t bytes) = 0;
 
   // True after damage that the engine cannot repair, and while a sync has not returned for long: it rejects all writes,
   // while reads may still work. A full disk does not count, because it takes some writes.

@@ -19,5 +19,7 @@ dynamo_program_test(followers_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/followers.py" "${PROJECT_BINARY_DIR}/bin" --short)
 dynamo_program_test(backup_log_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/backup_log.py" "${PROJECT_BINARY_DIR}/bin" --short)
+dynamo_program_test(disk_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/disk.py" "${PROJECT_BINARY_DIR}/bin" --gigabytes 0.1 --rounds 1)
 dynamo_program_test(wide_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/wide.py" "${PROJECT_BINARY_DIR}/bin" --rounds 1 --rows "BatchGetItem|HTTP: read of 100 ")

@@ -34,6 +34,11 @@ class Table(enum.StrEnum):
         return {Table.LARGE: LARGE_ITEMS, Table.EMPTY: 0}.get(self, ITEMS)
 
 
+def http_request(operation: str, ascii_body: str) -> bytes:
+    head = f"POST / HTTP/1.1\r\nHost: dynamo\r\nContent-Type: application/x-amz-json-1.0\r\nContent-Length: {len(ascii_body)}\r\n"
+    return f"{head}X-Amz-Target: DynamoDB_20120810.{operation}\r\n\r\n{ascii_body}".encode()
+
+
 @dataclass(frozen=True)
 class Request:
     operation: str
@@ -41,9 +46,7 @@ class Request:
     command: Json | None = None  # Of MongoDB.
 
     def for_dynamodb(self) -> bytes:
-        body = json.dumps(self.parameters, separators=(",", ":"))
-        head = f"POST / HTTP/1.1\r\nHost: dynamo\r\nContent-Type: application/x-amz-json-1.0\r\nContent-Length: {len(body)}\r\n"
-        return f"{head}X-Amz-Target: DynamoDB_20120810.{self.operation}\r\n\r\n{body}".encode()
+        return http_request(self.operation, json.dumps(self.parameters, separators=(",", ":")))
 
 
 def _text(words: int) -> str:

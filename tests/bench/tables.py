@@ -85,7 +85,7 @@ def process_seconds(pid: int) -> float:
     return time.clock_gettime(~pid << 3 | 2)  # What clock_getcpuclockid returns; Python lacks that function.
 
 
-def _compaction_seconds(pid: int) -> float:
+def compaction_seconds(pid: int) -> float:
     """By subtraction, because parts of a compaction run on threads that end with it."""
     others = sum(thread.seconds for thread in _threads(pid) if not thread.compacts)
     return process_seconds(pid) - others
@@ -120,7 +120,7 @@ class Compactions:
         self.folder = folder
         self.whole_cycles, self.open_cycle = Work(), Work()
         self._pid = pid
-        self._seconds, self._tables = _compaction_seconds(pid), self._sizes()
+        self._seconds, self._tables = compaction_seconds(pid), self._sizes()
 
     def _sizes(self) -> dict[pathlib.Path, int]:
         return {path: os.fstat(table).st_size for path, table in _opened([self.folder])}
@@ -132,7 +132,7 @@ class Compactions:
 
     def add(self, writes: int) -> None:
         """Records a run, after the server has settled."""
-        seconds, tables = _compaction_seconds(self._pid), self._sizes()
+        seconds, tables = compaction_seconds(self._pid), self._sizes()
         self.open_cycle.writes += writes
         self.open_cycle.seconds += seconds - self._seconds
         if self.has_compacted():

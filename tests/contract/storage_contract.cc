@@ -66,6 +66,21 @@ TEST_P(StorageContract, SnapshotShowsNoLaterWrite) {
   EXPECT_EQ(items.front().value, "old");
 }
 
+TEST_P(StorageContract, GetTogetherReadsSeveralFamiliesAlsoOfASnapshot) {
+  Write({PutOp("a", "stub", kObjects), PutOp("a", "old", ColumnFamily::kNames)});
+  const std::unique_ptr<StorageScanner> snapshot = storage().OpenSnapshot(kObjects, "a", "z");
+  Write({PutOp("a", "new", ColumnFamily::kNames)});
+  const std::vector<KeyInFamily> keys{{ColumnFamily::kNames, "a"}, {kObjects, "b"}, {kObjects, "a"}};
+  const auto values_of = [&](StorageScanner* source) {
+    std::vector<Bytes> values;
+    const auto found = harness_->Await(source->GetTogether(keys));
+    for (const ReadValue& value : found.value()) values.push_back(value.value().value_or("absent"));
+    return values;
+  };
+  EXPECT_THAT(values_of(snapshot.get()), ElementsAre("old", "absent", "stub"));
+  EXPECT_THAT(values_of(&storage()), ElementsAre("new", "absent", "stub"));
+}
+
 TEST_P(StorageContract, AppendsOfOneBatchAreJoinedAndALaterBatchReplacesThem) {
   const auto append = [](Bytes key, Bytes value) {
     return WriteOp{WriteOp::Kind::kAppend, kMeta, std::move(key), std::move(value)};

@@ -342,7 +342,7 @@ bool SimDisk::EngineRefuses(ColumnFamily family, const Bytes& key) const {
   const auto flip = contents_.flipped.find(key);
   if (flip == contents_.flipped.end() || !flip->second.engine_finds) return false;
   const auto stored = applied(family).find(key);
-  return stored != applied(family).end() && !DecodeValueHeader(stored->second);
+  return stored != applied(family).end() && !IsIntact(stored->second);
 }
 
 void SimDisk::Mend() {
@@ -352,7 +352,7 @@ void SimDisk::Mend() {
       Family& objects = (*families)[static_cast<size_t>(ColumnFamily::kObjects)];
       const auto found = objects.find(key);
       // An object that decodes was written after the flip.
-      if (found != objects.end() && !DecodeValueHeader(found->second)) FlipBit(found->second, flip.bit);
+      if (found != objects.end() && !IsIntact(found->second)) FlipBit(found->second, flip.bit);
     }
   }
 }

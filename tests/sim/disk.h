@@ -84,9 +84,14 @@ class SimDisk {
   uint32_t erasures() const { return erasures_; }
   const Family& applied(ColumnFamily family) const { return applied_[static_cast<size_t>(family)]; }
   const Family& durable(ColumnFamily family) const { return durable_[static_cast<size_t>(family)]; }
+  // See Storage::RaiseFormat.
+  void RaiseFormat() { contents_.has_raised_format = true; }
+  bool has_raised_format() const { return contents_.has_raised_format; }
   // What Storage::ReleaseSpace was told last: live bytes by the begin of the range.
   using Released = std::map<std::pair<ColumnFamily, Bytes>, uint64_t>;
   Released& released() { return released_; }
+  // The sum of what Storage::OnDropped was told.
+  uint64_t& dropped_bytes() { return dropped_bytes_; }
 
   // ---- Faults of the device; they persist when the contents are replaced.
 
@@ -109,6 +114,9 @@ class SimDisk {
   bool has_little_space() const { return tombstone_bytes_left_.has_value(); }
   // False: there is no space for this write.
   bool TakeSpaceFor(const WriteOps& ops);
+  // See Storage::compaction_debt.
+  void SetCompactionDebt(double debt) { compaction_debt_ = debt; }
+  double compaction_debt() const { return compaction_debt_; }
   // Share of the reads from disk that fail. Reads from memory still succeed.
   void SetReadErrors(double rate) { read_errors_ = rate; }
   bool DrawReadError();
@@ -203,6 +211,7 @@ class SimDisk {
       std::set<Bytes> applied, durable;  // Keys whose newest version is in this block.
     };
     std::vector<Block> rotten;
+    bool has_raised_format = false;
     bool lost = false;
     bool loss_is_evident = false;
     bool spoiled = false;  // At any time.
@@ -234,12 +243,13 @@ class SimDisk {
   DiskWatch watch_;
   Contents contents_;
   Released released_;
+  uint64_t dropped_bytes_ = 0;
   bool full_ = false;
   std::optional<uint64_t> tombstone_bytes_left_;
   uint64_t tombstone_bytes_given_ = 0, overdrawn_bytes_ = 0;
   std::optional<TimePoint> stalled_since_;
   bool refuses_writes_ = false;
-  double read_errors_ = 0;
+  double read_errors_ = 0, compaction_debt_ = 0;
   bool fail_next_sync_ = false;
   std::function<void()> sync_failed_;
   int64_t slowness_ = 1;

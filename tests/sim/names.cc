@@ -2,14 +2,19 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
+#include "common/base/prefix.h"
 #include "node/core/values/encoded_value.h"
 #include "node/core/values/key_text.h"
+#include "node/core/values/stub.h"
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
+#include "node/core/version/ordered_bucket.h"
 #include "node/service/journal/journal_records.h"
+#include "node/service/replica/key_index.h"
 
 namespace dynamo::sim {
 namespace {
@@ -26,7 +31,48 @@ Bytes PrefixOn(const SimDisk& disk) {
 
 Bytes NameOf(const Bytes& storage_key) { return storage_key.substr(kHash128Bytes); }
 
+Bytes EntryKeyOn(const SimDisk& disk, std::string_view name) {
+  const SimDisk::Family& meta = disk.applied(ColumnFamily::kMeta);
+  const auto kept = name.starts_with(kNamesWithIds) ? meta.find("names/with-ids") : meta.end();
+  return (kept == meta.end() ? PrefixOn(disk) : kept->second) + Bytes(name);
+}
+
+const Bytes* FindOn(const SimDisk& disk, Medium medium, ColumnFamily family, const Bytes& key) {
+  const SimDisk::Family& data = medium == Medium::kApplied ? disk.applied(family) : disk.durable(family);
+  const auto found = data.find(key);
+  return found == data.end() ? nullptr : &found->second;
+}
+
+// Empty: the entry is right.
+std::string WrongCopy(const SimDisk& disk, const Bytes& storage_key, const Bytes& stored) {
+  if (DecodeStub(stored) && !disk.has_raised_format()) return "a stub in a store that release 0.3.0 opens";
+  const Bytes* entry = FindOn(disk, Medium::kApplied, ColumnFamily::kNames, EntryKeyOn(disk, NameOf(storage_key)));
+  if (entry == nullptr || !KeyIndex::HasCopy(*entry)) return DecodeStub(stored) ? "a stub without a copy" : "";
+  return DigestOf(*entry) == DigestOf(stored) ? "" : "the copy of another state";
+}
+
 }  // namespace
+
+const Bytes* ObjectOn(const SimDisk& disk, const Bytes& storage_key, Medium medium) {
+  const Bytes* stored = FindOn(disk, medium, ColumnFamily::kObjects, storage_key);
+  if (stored == nullptr || !DecodeStub(*stored)) return stored;
+  return FindOn(disk, medium, ColumnFamily::kNames, EntryKeyOn(disk, NameOf(storage_key)));
+}
+
+const Bytes& ObjectPutBy(const WriteOp& put, const WriteOps& batch) {
+  const std::optional<Stub> stub = DecodeStub(put.value);
+  if (!stub) return put.value;
+  const auto copy = std::ranges::find_if(batch, [&](const WriteOp& op) {
+    return op.family == ColumnFamily::kNames && op.key.ends_with(NameOf(put.key)) && DigestOf(op.value) == stub->digest;
+  });
+  DYNAMO_CHECK(copy != batch.end());
+  return copy->value;
+}
+
+std::pair<Bytes, Bytes> RangeOfCopies(const SimDisk& disk) {
+  const Bytes begin = EntryKeyOn(disk, kNamesWithIds);
+  return {begin, EndOfPrefix(begin)};
+}
 
 std::vector<std::string> WrongNames(const SimDisk& disk) {
   const Bytes prefix = PrefixOn(disk);
@@ -38,11 +84,12 @@ std::vector<std::string> WrongNames(const SimDisk& disk) {
   std::vector<std::string> wrong;
   bool damaged = disk.has_rotten();
   for (const auto& [storage_key, stored] : disk.applied(ColumnFamily::kObjects)) {
-    const bool listed = left_over.erase(prefix + NameOf(storage_key)) > 0;
-    const Result<ObjectHeader> header = DecodeValueHeader(stored);
-    if (!header) {
+    const bool listed = left_over.erase(EntryKeyOn(disk, NameOf(storage_key))) > 0;
+    if (!IsIntact(stored)) {
       damaged = true;
-    } else if (header->has_value != listed) {
+    } else if (const std::string copy = WrongCopy(disk, storage_key, stored); !copy.empty()) {
+      wrong.push_back(fmt::format("{} has {}", ToString(ParseStorageKey(storage_key).value()), copy));
+    } else if (HasValue(stored) != listed) {
       wrong.push_back(fmt::format("the name of {} is {}", ToString(ParseStorageKey(storage_key).value()),
                                   listed ? "left over" : "missing"));
     }
@@ -55,7 +102,7 @@ std::vector<std::string> WrongNames(const SimDisk& disk) {
 void RunReleaseWithoutNames(SimDisk* disk, Rng* rng) {
   const SimDisk::Family& meta = disk->applied(ColumnFamily::kMeta);
   const auto identity = meta.find("identity");
-  if (identity == meta.end()) return;
+  if (identity == meta.end() || disk->has_raised_format()) return;
   // The boot number comes last.
   const size_t rest = identity->second.size() - sizeof(uint64_t);
   const uint64_t boot = ByteReader(std::string_view(identity->second).substr(rest)).U64();

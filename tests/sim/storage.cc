@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "node/core/version/ordered_bucket.h"
+
 namespace dynamo::sim {
 namespace {
 
@@ -10,6 +12,12 @@ constexpr uint64_t kBlockBytes = 64u << 10;
 
 auto BadChecksum() { return Fail(Errc::kCorrupt, "the simulated engine finds a bad checksum"); }
 auto ReadError() { return Fail(Errc::kStorage, "the simulated disk cannot be read"); }
+
+std::optional<Bytes> ValueIn(const SimDisk::Family& data, const Bytes& key) {
+  const auto found = data.find(key);
+  if (found == data.end()) return std::nullopt;
+  return found->second;
+}
 
 std::vector<KeyValue> RangeOf(const SimDisk::Family& data, const Bytes& begin, const Bytes& end, size_t max_items,
                               size_t max_bytes) {
@@ -40,10 +48,7 @@ NamesScan AsForward(const SimDisk::Family& names, const NamesScan& scan) {
 }  // namespace
 
 std::optional<Bytes> SimStorage::Look(ColumnFamily family, const Bytes& key) const {
-  const SimDisk::Family& data = disk_->applied(family);
-  const auto found = data.find(key);
-  if (found == data.end()) return std::nullopt;
-  return found->second;
+  return ValueIn(disk_->applied(family), key);
 }
 
 std::optional<Result<std::optional<Bytes>>> SimStorage::TryGet(ColumnFamily family, const Bytes& key) {
@@ -164,18 +169,47 @@ Async<Result<std::vector<KeyValue>>> SimStorage::ScanOf(const SimDisk::Family* d
   co_return items;
 }
 
+Async<Result<std::vector<ReadValue>>> SimStorage::GetTogether(std::vector<KeyInFamily> keys) {
+  std::vector<ReadValue> found;
+  for (const auto& [family, key] : keys) found.emplace_back(Look(family, key));
+  co_return co_await AwaitTogether(std::move(keys), std::move(found));
+}
+
+Async<Result<std::vector<ReadValue>>> SimStorage::AwaitTogether(std::vector<KeyInFamily> keys,
+                                                                std::vector<ReadValue> found) {
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const size_t size = *found[i] ? (*found[i])->size() : 0;
+    bytes += size;
+    disk_->scanned_bytes(keys[i].family) += size;
+    if (disk_->EngineRefuses(keys[i].family, keys[i].key)) found[i] = BadChecksum();
+  }
+  co_await WaitForDisk(bytes);
+  if (disk_->DrawReadError()) co_return ReadError();
+  co_return found;
+}
+
 class SimStorage::Snapshot final : public StorageScanner {
  public:
-  Snapshot(SimStorage* storage, SimDisk::Family data) : storage_(storage), data_(std::move(data)) {}
+  Snapshot(SimStorage* storage, SimDisk::Family data)
+      : storage_(storage), data_(std::move(data)), names_(storage->disk_->applied(ColumnFamily::kNames)) {}
 
   Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                             size_t max_bytes) override {
-    return storage_->ScanOf(&data_, family, std::move(begin), std::move(end), max_items, max_bytes);
+    return storage_->ScanOf(&Of(family), family, std::move(begin), std::move(end), max_items, max_bytes);
+  }
+
+  Async<Result<std::vector<ReadValue>>> GetTogether(std::vector<KeyInFamily> keys) override {
+    std::vector<ReadValue> found;
+    for (const auto& [family, key] : keys) found.emplace_back(ValueIn(Of(family), key));
+    return storage_->AwaitTogether(std::move(keys), std::move(found));
   }
 
  private:
+  const SimDisk::Family& Of(ColumnFamily family) const { return family == ColumnFamily::kNames ? names_ : data_; }
+
   SimStorage* storage_;
-  SimDisk::Family data_;
+  SimDisk::Family data_, names_;
 };
 
 std::unique_ptr<StorageScanner> SimStorage::OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) {
@@ -208,12 +242,24 @@ void SimStorage::Gather(WriteOp op) {
   gathering_.ops.push_back(std::move(op));
 }
 
-Async<Result<uint64_t>> SimStorage::EstimateObjectBytes(Bytes begin, Bytes end) {
-  const SimDisk::Family& objects = disk_->applied(ColumnFamily::kObjects);
+Async<Result<uint64_t>> SimStorage::EstimateBytes(ColumnFamily family, Bytes begin, Bytes end) {
+  const SimDisk::Family& objects = disk_->applied(family);
   uint64_t bytes = 0;
   for (auto object = objects.lower_bound(begin); object != objects.end() && (end.empty() || object->first < end);
        ++object)
     bytes += object->first.size() + object->second.size();
+  co_return bytes;
+}
+
+Async<Result<std::map<uint64_t, uint64_t>>> SimStorage::EstimateBytesOfBuckets() {
+  std::map<uint64_t, uint64_t> bytes;
+  for (const ColumnFamily family : {ColumnFamily::kObjects, ColumnFamily::kNames}) {
+    const size_t name_at = family == ColumnFamily::kObjects ? kHash128Bytes : sizeof(uint64_t);
+    for (const auto& [key, value] : disk_->applied(family)) {
+      if (const auto bucket = BucketWithIdIn(std::string_view(key).substr(std::min(key.size(), name_at))))
+        bytes[IdOfBucket(*bucket)] += key.size() + value.size();
+    }
+  }
   co_return bytes;
 }
 

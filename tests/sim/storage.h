@@ -26,13 +26,20 @@ class SimStorage : public Storage {
                                                            size_t max_bytes) override;
   Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                             size_t max_bytes) override;
+  Async<Result<std::vector<ReadValue>>> GetTogether(std::vector<KeyInFamily> keys) override;
   Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) override;
   std::optional<std::vector<KeyValue>> TryScanNames(const NamesScan& scan) override;
   std::unique_ptr<StorageScanner> OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) override;
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
   uint64_t open_batch() const override { return batches_; }
   Async<Status> Sync(WriteSequence sequence) override;
-  Async<Result<uint64_t>> EstimateObjectBytes(Bytes begin, Bytes end) override;
+  Async<Status> RaiseFormat() override {
+    disk_->RaiseFormat();
+    co_return Status{};
+  }
+  Async<Result<uint64_t>> EstimateBytes(ColumnFamily family, Bytes begin, Bytes end) override;
+  Async<Result<std::map<uint64_t, uint64_t>>> EstimateBytesOfBuckets() override;
+  double compaction_debt() const override { return disk_->compaction_debt(); }
   uint64_t position_at_start() const override { return position_at_start_; }
   uint64_t synced_position() const override { return disk_->awaited_position(); }
   Async<Status> EraseAtNextStart(std::vector<KeyValue> kept) override {
@@ -43,6 +50,7 @@ class SimStorage : public Storage {
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& /*end*/, uint64_t live_bytes) override {
     disk_->released()[{family, begin}] = live_bytes;
   }
+  void OnDropped(uint64_t bytes) override { disk_->dropped_bytes() += bytes; }
   bool refuses_writes() const override { return disk_->refuses_writes() || disk_->is_known_stalled(); }
   bool disk_full() const override { return disk_->full() || disk_->has_little_space(); }
   ReserveLevel reserve_level() const override { return disk_->reserve_level(); }
@@ -67,6 +75,8 @@ class SimStorage : public Storage {
   // As Scan. Reads `data` before it suspends.
   Async<Result<std::vector<KeyValue>>> ScanOf(const SimDisk::Family* data, ColumnFamily family, Bytes begin, Bytes end,
                                               size_t max_items, size_t max_bytes);
+  // As GetTogether, of what was `found` under the keys.
+  Async<Result<std::vector<ReadValue>>> AwaitTogether(std::vector<KeyInFamily> keys, std::vector<ReadValue> found);
   // A planted bug reports the sync as done before it is.
   bool ReportsEarly() const;
   Async<Status> WriteBulk(WriteOps ops);

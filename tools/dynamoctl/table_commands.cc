@@ -1,13 +1,17 @@
 // Shows the tables of the DynamoDB API, and draws access keys. Everything else is the job of the AWS CLI.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <boost/json/value_to.hpp>
 #include <memory>
 #include <ostream>
 
 #include "common/admin/client.h"
+#include "common/admin/json.h"
+#include "common/admin/table_disk.h"
 #include "common/base/text.h"
 #include "common/users/users.h"
 #include "tools/dynamoctl/commands.h"
@@ -37,6 +41,15 @@ std::string ReplicaText(const boost::json::value& replica, const std::string& ta
   return there == site->tables.end() ? text : text + ": " + admin::ReplicaText(*there);
 }
 
+void PrintDisk(std::ostream& out, const admin::TableDisk& disk) {
+  for (const admin::TableDisk::Part& part : disk.parts) {
+    out << fmt::format("Disk   {}: {} on all nodes, up to {} on one\n", LineText(Trimmed(part.part + ' ' + part.index)),
+                       BytesText(part.bytes), BytesText(part.bytes_max));
+  }
+  if (!disk.parts.empty() && !disk.unanswered.empty())
+    out << LineText(fmt::format("Disk   not counted: {}", fmt::join(disk.unanswered, ", "))) << '\n';
+}
+
 void PrintDescription(const Settings& settings, const boost::json::value& answer) {
   std::ostream& out = *settings.out;
   const boost::json::value &table = answer.at("table"), &ttl = answer.at("timeToLive");
@@ -59,6 +72,8 @@ void PrintDescription(const Settings& settings, const boost::json::value& answer
                          global ? "global, " + TextAt(index, "IndexStatus") : "local", KeySchemaText(index));
     }
   }
+  if (const boost::json::value* disk = answer.as_object().if_contains("disk"))
+    PrintDisk(out, admin::FromJson<admin::TableDisk>(serialize(*disk)).value_or(admin::TableDisk()));
   if (const boost::json::value* replicas = table.as_object().if_contains("Replicas")) {
     const admin::Sites sites = admin::Client(settings.admin).GetSites().value_or(admin::Sites());
     for (const boost::json::value& replica : replicas->as_array())
@@ -103,7 +118,7 @@ void AddTableCommands(CLI::App& app, const Settings* settings, Chosen* chosen) {
   const auto name = std::make_shared<std::string>();
   const auto show = [=] { *chosen = [=] { return ShowTables(*settings, *name); }; };
   table->add_subcommand("list", "List the names of all tables")->callback(show);
-  RefuseEmpty(table->add_subcommand("describe", "Show a table's keys, indexes, replicas and running tasks")
+  RefuseEmpty(table->add_subcommand("describe", "Show a table's keys, indexes, space, replicas and running tasks")
                   ->callback(show)
                   ->add_option("TABLE", *name, "Name of the table")
                   ->required());

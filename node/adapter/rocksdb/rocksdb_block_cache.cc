@@ -16,7 +16,10 @@ std::shared_ptr<rocksdb::Cache> NewBlockCache(uint64_t bytes) {
 }
 
 // The allocator rounds each block up, and the cache counts its own entries.
-uint64_t IndexBytesOf(const rocksdb::TableProperties& table) { return (table.index_size + table.filter_size) * 5 / 4; }
+uint64_t IndexBytesOf(const rocksdb::TableProperties& table) {
+  const uint64_t dictionary_bytes = table.compression_name == "ZSTD" ? 2 * kDictionaryBytes : 0;
+  return (table.index_size + table.filter_size + dictionary_bytes) * 5 / 4;
+}
 
 }  // namespace
 

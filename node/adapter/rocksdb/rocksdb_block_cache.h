@@ -33,7 +33,7 @@ class BlockCache final : public rocksdb::EventListener {
   const std::shared_ptr<rocksdb::Cache>& cache() const { return cache_; }
   // Adds the tables that the database had when it was opened.
   void AddTablesOf(rocksdb::DB* db, const std::vector<rocksdb::ColumnFamilyHandle*>& families);
-  // The memory that the indexes and filters of all tables need.
+  // The memory that the indexes, filters and dictionaries of all tables need.
   uint64_t index_bytes() const { return index_bytes_; }
 
   // While it is set, the cache has an eighth of its capacity.

@@ -35,8 +35,8 @@ tl::unexpected<Error> CannotUse(const std::string& path, int error) {
 
 std::string FormatPath(const std::string& path) { return path + "/FORMAT"; }
 
-std::string FormatLine(bool creating) {
-  return fmt::format("{}{}{}\n", kMagic, DataDirectory::kFormatVersion, creating ? kCreating : "");
+std::string FormatLine(bool creating, int format = DataDirectory::kFirstFormat) {
+  return fmt::format("{}{}{}\n", kMagic, format, creating ? kCreating : "");
 }
 
 // The format version in the line, or 0.
@@ -53,13 +53,14 @@ Result<Found> ReadMark(const std::string& path) {
   if (!file) return CannotUse(FormatPath(path), errno);
   std::string line;
   std::getline(file, line, '\0');
-  if (line == FormatLine(/*creating=*/false)) return Found{.marked = true, .fresh = false};
+  if (line == FormatLine(/*creating=*/false) || line == FormatLine(/*creating=*/false, DataDirectory::kFormatWithStubs))
+    return Found{.marked = true, .fresh = false};
   if (line == FormatLine(/*creating=*/true)) return Found{.marked = true, .fresh = true};
-  if (const int version = VersionIn(line); version > DataDirectory::kFormatVersion) {
+  if (const int version = VersionIn(line); version > DataDirectory::kFormatWithStubs) {
     return Fail(Errc::kUnsupported,
                 fmt::format("the data directory {} has format {}, but this version supports formats up to {}: use a "
                             "newer version",
-                            path, version, DataDirectory::kFormatVersion));
+                            path, version, DataDirectory::kFormatWithStubs));
   }
   return Fail(Errc::kCorrupt, fmt::format("{} is damaged or was not written by dynamo-node; nothing was "
                                           "changed",
@@ -180,6 +181,10 @@ DataDirectory& DataDirectory::operator=(DataDirectory&& other) noexcept {
 
 DataDirectory::~DataDirectory() {
   if (lock_ >= 0) ::close(lock_);
+}
+
+Status DataDirectory::RaiseFormat() const {
+  return WriteDurably(path_, FormatPath(path_), FormatLine(/*creating=*/false, kFormatWithStubs));
 }
 
 Status DataDirectory::MarkReady() {

@@ -1,7 +1,7 @@
 // The data directory of one node: its format, and a lock against use by two processes.
 //
 //   FORMAT  "dynamo-data 1", followed by " creating" until the first start has created a store that can be
-//           opened again
+//           opened again; "dynamo-data 2" once the store may have stubs
 //   LOCK    locked while a node uses the directory; contains its process id
 //   store/  RocksDB's files
 //   DAMAGED, damaged/  see rocksdb_damage.h
@@ -24,7 +24,7 @@ Status WriteDurably(const std::string& directory, const std::string& path, std::
 // Holds the lock for its lifetime.
 class DataDirectory {
  public:
-  static constexpr int kFormatVersion = 1;
+  static constexpr int kFirstFormat = 1, kFormatWithStubs = 2;
 
   // Creates the directory if it does not exist. After an error nothing in the directory has changed:
   //  kInvalidArgument  it contains other files, or is not a directory
@@ -42,6 +42,8 @@ class DataDirectory {
   bool fresh() const { return fresh_; }
   // Marks the store as complete: from now on a missing store is reported as damage and never created anew.
   Status MarkReady();
+  // Follows MarkReady. For one thread at a time.
+  Status RaiseFormat() const;
 
   std::string store_path() const { return path_ + "/store"; }
 

@@ -6,6 +6,7 @@
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <cstdarg>
@@ -15,6 +16,8 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "node/adapter/rocksdb/compaction/bucket_sizes.h"
+#include "node/adapter/rocksdb/compaction/index_of_output.h"
 #include "node/adapter/rocksdb/rocksdb_blobs.h"
 
 namespace dynamo {
@@ -56,7 +59,7 @@ class BlockEnds final : public rocksdb::FlushBlockPolicyFactory {
  private:
   class Policy final : public rocksdb::FlushBlockPolicy {
    public:
-    explicit Policy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+    explicit Policy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) { IndexBytesOfOutput() = 0; }
 
     // Precedes each entry. Only for the first one of a table is the block empty, and must not end.
     bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
@@ -64,7 +67,10 @@ class BlockEnds final : public rocksdb::FlushBlockPolicyFactory {
       const bool is_full = by_size_->Update(key, value) || (block_bytes_ != 0 && bytes >= kLargeBytes);
       const size_t shared = key.difference_offset(last_long_key_);
       const bool ends = is_full && (block_bytes_ >= kBlockBytesPerIndexByte * shared || unshared_ >= kUnsharedMax);
-      if (ends) block_bytes_ = unshared_ = 0;
+      if (ends) {
+        IndexBytesOfOutput() += kIndexBytesOfABlock + shared;
+        block_bytes_ = unshared_ = 0;
+      }
       block_bytes_ += bytes;
       unshared_ += bytes - shared;
       last_long_key_.assign(key.data(), key.size() >= kLongKeyBytes ? key.size() : 0);
@@ -72,7 +78,9 @@ class BlockEnds final : public rocksdb::FlushBlockPolicyFactory {
     }
 
    private:
-    static constexpr size_t kLargeBytes = 64u << 10, kLongKeyBytes = 1024;
+    static constexpr size_t kLargeBytes = 64u << 10, kLongKeyBytes = 256;
+    // With a key that is not long.
+    static constexpr size_t kIndexBytesOfABlock = 80;
     static constexpr size_t kBlockBytesPerIndexByte = 64, kUnsharedMax = 4 * kMiB;
 
     std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
@@ -112,8 +120,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const StoreMemory& memory, std::share
   options.memtable_prefix_bloom_size_ratio = 0.01;
   options.level0_file_num_compaction_trigger = 8;
   options.max_bytes_for_level_base = std::max(options.max_bytes_for_level_base, 8 * memory.write_buffer_bytes);
-  // Compactions run at idle priority, so writers are stopped late. They are never slowed down, because that would
-  // make shard threads sleep; when writers are stopped, the storage is notified and queues the writes.
+  // RocksDB must not slow writers down, because that would make shard threads sleep. The service does that, by
+  // Storage::compaction_debt. When writers are stopped, the storage is notified and queues the writes.
   options.level0_stop_writes_trigger = kLevel0TablesMax;
   options.level0_slowdown_writes_trigger = options.level0_stop_writes_trigger;
   options.soft_pending_compaction_bytes_limit = options.hard_pending_compaction_bytes_limit;
@@ -121,6 +129,22 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const StoreMemory& memory, std::share
   options.compression = rocksdb::kLZ4Compression;
   UseBlobFiles(memory.blob_bytes_min, &options);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return options;
+}
+
+// For the families that have most of the data. Nine tenths of it are in the last level, where it is seldom rewritten.
+// A dictionary gives small blocks what the values have in common. One of samples compresses nearly as well as a trained
+// one, and takes no time. Values in blob files stay with LZ4, which bounds how much a read of them expands.
+rocksdb::ColumnFamilyOptions OptionsOfData(const StoreMemory& memory, std::shared_ptr<rocksdb::Cache> cache) {
+  rocksdb::ColumnFamilyOptions options = FamilyOptions(memory, std::move(cache));
+  options.bottommost_compression = rocksdb::kZSTD;
+  rocksdb::CompressionOptions& zstd = options.bottommost_compression_opts;
+  zstd.enabled = true;
+  zstd.level = 3;
+  zstd.max_dict_bytes = kDictionaryBytes;
+  // The blocks that the samples are taken from. RocksDB takes their memory from the block cache.
+  zstd.max_dict_buffer_bytes = std::min(memory.block_cache_bytes / 8, 8 * kMiB);
+  options.table_properties_collector_factories.push_back(NewBucketSizesCollectors());
   return options;
 }
 
@@ -136,8 +160,11 @@ StoreMemory StoreMemory::FitInto(uint64_t budget_bytes, uint32_t shards) {
   memory.write_buffer_bytes = std::clamp<uint64_t>(budget_bytes / 32, 2 * kMiB, of_shards);
   memory.block_cache_bytes = std::clamp<uint64_t>(budget_bytes / 16, 4 * kMiB, 16384 * kMiB);
   memory.index_bytes_max = budget_bytes / 16 * 3;
+  memory.index_bytes_of_a_table_max = std::max(budget_bytes / 128, kMiB);
   memory.blob_bytes_min = std::clamp<uint64_t>(budget_bytes / 2048, 64 << 10, memory.blob_bytes_min);
   memory.readahead_bytes = budget_bytes < 1024 * kMiB ? 0 : std::min(budget_bytes / 2048, 2 * kMiB);
+  memory.compactions_max =
+      static_cast<int>(std::clamp<uint64_t>(budget_bytes / 32 / memory.bytes_of_a_compaction(), 1, 16));
   return memory;
 }
 
@@ -151,34 +178,37 @@ std::vector<rocksdb::ColumnFamilyDescriptor> ColumnFamilies(const StoreMemory& m
   meta.compression = meta.blob_compression_type = rocksdb::kNoCompression;
   // After many objects were deleted, a listing would read what is left of their names.
   constexpr size_t kWindow = 16384, kDeletionsMax = kWindow / 2;
-  rocksdb::ColumnFamilyOptions names = FamilyOptions(memory, cache);
+  rocksdb::ColumnFamilyOptions names = OptionsOfData(memory, cache);
   names.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(kWindow, kDeletionsMax));
   return {{rocksdb::kDefaultColumnFamilyName, names},
-          {"objects", FamilyOptions(memory, cache)},
+          {"objects", OptionsOfData(memory, cache)},
           {"hints", FamilyOptions(memory, cache)},
           {"meta", meta}};
 }
 
 rocksdb::DBOptions DatabaseOptions(const StoreMemory& memory, int cores, rocksdb::Env* env, const Logger& log) {
-  const int compactions = std::clamp(cores / 4, 1, 8);
+  const int compactions = std::clamp(cores / 2, 1, memory.compactions_max);
   env->SetBackgroundThreads(compactions, rocksdb::Env::LOW);
   env->SetBackgroundThreads(memory.flush_threads, rocksdb::Env::HIGH);
-  env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kIdle);
 
   rocksdb::DBOptions options;
   options.env = env;
   options.info_log = std::make_shared<LogBridge>(log);
   options.max_background_compactions = compactions;
   options.max_background_flushes = memory.flush_threads;
-  options.max_subcompactions = static_cast<uint32_t>(compactions);
+  // Each further one would hold a block of each table of level 0.
+  options.max_subcompactions = 1;
   // A flush begins at this sum of all families, and writes meanwhile fill one more buffer.
   options.db_write_buffer_size = memory.write_buffer_bytes * (kWriteBuffersMax - 1);
   // Limits the log that a start replays, and the logs that a rarely written family keeps alive.
   options.max_total_wal_size = 2 * memory.write_buffer_bytes * kWriteBuffersMax;
   // With a limit, RocksdbStorage::TryGet would open tables, and so make the shard wait for the disk.
   options.max_open_files = -1;
-  options.compaction_readahead_size = memory.readahead_bytes;
+  // With 0, RocksDB 7 lets the kernel read ahead, but RocksDB 9 waits for each block. RocksDB 9 needs no buffer,
+  // because it passes the size to the kernel.
+  constexpr uint64_t kReadaheadBytesMin = ROCKSDB_MAJOR < 9 ? 0 : 256 << 10;
+  options.compaction_readahead_size = std::max(memory.readahead_bytes, kReadaheadBytesMin);
   options.wal_bytes_per_sync = 512 << 10;
   options.bytes_per_sync = 512 << 10;
   // A power loss may damage the unsynced end of the log anywhere: recover the intact part before it.

@@ -12,6 +12,7 @@
 #include "common/base/check.h"
 #include "node/adapter/host/allocator.h"
 #include "node/adapter/loop/asio_clock.h"
+#include "node/adapter/rocksdb/compaction/bucket_sizes.h"
 #include "node/adapter/rocksdb/rocksdb_erasure.h"
 #include "node/adapter/rocksdb/rocksdb_read_memory.h"
 #include "node/adapter/rocksdb/rocksdb_status.h"
@@ -21,20 +22,18 @@
 namespace dynamo {
 namespace {
 
-using FoundValue = Result<std::optional<Bytes>>;
-
 // The size of a value is known only once it is read. So readers wait while the shard has not taken so many bytes.
 constexpr size_t kReadAheadBytesMax = 8u << 20;
 
-FoundValue NotSmall() { return Fail(Errc::kTooLarge, "the value is in a large block"); }
+ReadValue NotSmall() { return Fail(Errc::kTooLarge, "the value is in a large block"); }
 
-size_t BytesOfAnswer(const FoundValue& found) { return found && *found ? (*found)->size() : 0; }
-bool IsLargeValue(const FoundValue& found) { return BytesOfAnswer(found) > kReadAheadBytesMax / 8; }
+size_t BytesOfAnswer(const ReadValue& found) { return found && *found ? (*found)->size() : 0; }
+bool IsLargeValue(const ReadValue& found) { return BytesOfAnswer(found) > kReadAheadBytesMax / 8; }
 
-size_t BytesOfAnswer(const Result<std::vector<FoundValue>>& all) {
+size_t BytesOfAnswer(const Result<std::vector<ReadValue>>& all) {
   size_t bytes = 0;
   if (!all) return 0;
-  for (const FoundValue& found : *all) bytes += BytesOfAnswer(found);
+  for (const ReadValue& found : *all) bytes += BytesOfAnswer(found);
   return bytes;
 }
 // The callers of other reads limit their size.
@@ -54,17 +53,18 @@ Error ReadError(RocksdbStore& store, const rocksdb::Status& status, const char* 
   return error;
 }
 
-FoundValue ValueOrError(RocksdbStore& store, ColumnFamily family, const rocksdb::Status& status,
-                        const rocksdb::Slice& value) {
+ReadValue ValueOrError(RocksdbStore& store, ColumnFamily family, const rocksdb::Status& status,
+                       const rocksdb::Slice& value) {
   if (status.ok()) return ReadMemory::MayKeep(value.size()) ? value.ToString() : Bytes();
   if (status.IsNotFound()) return std::nullopt;
   return Fail(ReadError(store, status, "read ", family));
 }
 
 // nullopt: the limit has refused a block.
-std::optional<FoundValue> Lookup(RocksdbStore& store, ColumnFamily family, const Bytes& key,
-                                 const TableReadLimit& limit) {
+std::optional<ReadValue> Lookup(RocksdbStore& store, ColumnFamily family, const Bytes& key, const TableReadLimit& limit,
+                                const rocksdb::Snapshot* snapshot = nullptr) {
   rocksdb::ReadOptions options;
+  options.snapshot = snapshot;
   options.ignore_range_deletions = true;  // The store has none.
   rocksdb::PinnableSlice value;
   Bytes prefixed;
@@ -74,14 +74,9 @@ std::optional<FoundValue> Lookup(RocksdbStore& store, ColumnFamily family, const
   return ValueOrError(store, family, status, value);
 }
 
-struct KeyInFamily {
-  ColumnFamily family = ColumnFamily::kObjects;
-  Bytes key;
-};
-
 // The first pass makes the kernel fetch the blocks of all keys in parallel, and the second waits for them.
-std::vector<FoundValue> LookUpSmall(RocksdbStore& store, const std::vector<KeyInFamily>& keys) {
-  std::vector<std::optional<FoundValue>> found(keys.size());
+std::vector<ReadValue> LookUpSmall(RocksdbStore& store, const std::vector<KeyInFamily>& keys) {
+  std::vector<std::optional<ReadValue>> found(keys.size());
   size_t bytes = 0;
   for (const bool waits : {keys.size() == 1, true}) {
     // Small blocks may hold large values that compress well.
@@ -93,16 +88,36 @@ std::vector<FoundValue> LookUpSmall(RocksdbStore& store, const std::vector<KeyIn
       if (found[i]) bytes += BytesOfAnswer(*found[i]);
     }
   }
-  std::vector<FoundValue> values;
+  std::vector<ReadValue> values;
   values.reserve(keys.size());
-  for (std::optional<FoundValue>& one : found) values.push_back(one ? *std::move(one) : NotSmall());
+  for (std::optional<ReadValue>& one : found) values.push_back(one ? *std::move(one) : NotSmall());
+  return values;
+}
+
+// Two passes, as in LookUpSmall.
+std::vector<ReadValue> LookUpTogether(RocksdbStore& store, const std::vector<KeyInFamily>& keys,
+                                      const rocksdb::Snapshot* snapshot) {
+  std::vector<ReadValue> values(keys.size());
+  std::vector<size_t> on_disk;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    TableReadLimit limit({.may_wait = false, .reads_ahead = true, .block_bytes_max = kSmallReadBytes});
+    if (std::optional<ReadValue> found = Lookup(store, keys[i].family, keys[i].key, limit, snapshot)) {
+      values[i] = *std::move(found);
+    } else {
+      on_disk.push_back(i);
+    }
+  }
+  for (const size_t i : on_disk) {
+    TableReadLimit none({});
+    values[i] = *Lookup(store, keys[i].family, keys[i].key, none, snapshot);
+  }
   return values;
 }
 
 Hash128 HashOfKey(ColumnFamily family, const Bytes& key) { return HashOf(key, static_cast<uint64_t>(family)); }
 
 // How many of the first keys lie in so few blocks that they may all be in memory. LZ4 expands a block 255 times at
-// most.
+// most. zstd has no such bound, but the large values of its tables are in blob files.
 size_t CountOfNeighbours(RocksdbStore& store, ColumnFamily family, std::span<const rocksdb::Slice> keys) {
   constexpr uint64_t kCompressedBytesMax = 32u << 10;
   size_t count = keys.size();
@@ -116,15 +131,15 @@ size_t CountOfNeighbours(RocksdbStore& store, ColumnFamily family, std::span<con
 }
 
 // A MultiGet reads a block once for all its keys, but holds the blocks of all keys at once.
-std::vector<FoundValue> LookUpMany(RocksdbStore& store, ColumnFamily family, const std::vector<Bytes>& keys,
-                                   size_t max_bytes) {
+std::vector<ReadValue> LookUpMany(RocksdbStore& store, ColumnFamily family, const std::vector<Bytes>& keys,
+                                  size_t max_bytes) {
   constexpr size_t kBatchMax = 32, kBatchedValuesBytesMax = 1u << 20;
   rocksdb::ReadOptions options;
   options.fill_cache = false;  // As for a scan.
   std::vector<Bytes> prefixed(keys.size());
   std::vector<rocksdb::Slice> stored(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) stored[i] = WithFamilyPrefix(family, keys[i], &prefixed[i]);
-  std::vector<FoundValue> found;
+  std::vector<ReadValue> found;
   size_t bytes = 0, batch = kBatchMax;
   const auto wants_more = [&] { return found.size() < keys.size() && (found.empty() || bytes < max_bytes); };
   while (wants_more()) {
@@ -214,12 +229,6 @@ Result<std::vector<KeyValue>> ScanNow(RocksdbStore& store, const ScanRange& rang
   return found;
 }
 
-size_t BytesOfRecords(const std::vector<KeyValue>& records) {
-  size_t bytes = 0;
-  for (const KeyValue& record : records) bytes += record.key.size() + record.value.size();
-  return bytes;
-}
-
 // As ScanNow, and tells the compactor if the scan was slow: a busy set, hash or table leaves many deletions between few
 // records, and each step of a scan may compare the versions of a long name that several tables have.
 Result<std::vector<KeyValue>> ScanAndReport(RocksdbStore& store, const ScanRange& range) {
@@ -232,7 +241,7 @@ Result<std::vector<KeyValue>> ScanAndReport(RocksdbStore& store, const ScanRange
   Result<std::vector<KeyValue>> found = ScanNow(store, range);
   if (!found) return found;
   const Duration took = ProcessorTimeOfThread() - began;
-  const size_t bytes = BytesOfRecords(*found);
+  const size_t bytes = BytesOf(*found);
   if (passed - passed_before <= kQuickDeletions + 2 * found->size() && took <= kLongScan + bytes * kOfAByte)
     return found;
   Bytes begin = range.begin, end = range.end.empty() ? Bytes(kNamesPrefix) : range.end;
@@ -258,6 +267,20 @@ size_t BytesInBatch(const WriteOps& ops) {
   return bytes;
 }
 
+// An estimate, for which it decodes only short values.
+uint64_t CountDeletedObjects(const WriteOps& ops) {
+  constexpr size_t kTombstoneBytesMax = 128;
+  return static_cast<uint64_t>(std::ranges::count_if(ops, [](const WriteOp& op) {
+    return op.family == ColumnFamily::kObjects && op.value.size() <= kTombstoneBytesMax && DeletesData(op);
+  }));
+}
+
+// An empty `end` is the end of the family.
+std::pair<Bytes, Bytes> StoredRange(ColumnFamily family, const Bytes& begin, const Bytes& end) {
+  const Bytes prefix(family == ColumnFamily::kNames ? kNamesPrefix : "");
+  return {prefix + begin, prefix + (end.empty() ? Bytes(kNamesPrefix) : end)};
+}
+
 rocksdb::Status AppendOne(rocksdb::WriteBatch& batch, rocksdb::ColumnFamilyHandle* family, const WriteOp& op) {
   Bytes prefixed;
   const Bytes& key = WithFamilyPrefix(op.family, op.key, &prefixed);
@@ -279,7 +302,7 @@ RocksdbStorage::RocksdbStorage(Scope* scope, RocksdbStore* store)
 
 RocksdbStorage::~RocksdbStorage() { mailbox_->Close(); }
 
-std::optional<FoundValue> RocksdbStorage::TryGet(ColumnFamily family, const Bytes& key) {
+std::optional<ReadValue> RocksdbStorage::TryGet(ColumnFamily family, const Bytes& key) {
   if (!refused_.empty() && refused_.contains(HashOfKey(family, key))) return std::nullopt;
   const size_t bytes_max = store_->settings().shard_read_bytes_max;
   TableReadLimit limit({.may_wait = false,
@@ -288,7 +311,7 @@ std::optional<FoundValue> RocksdbStorage::TryGet(ColumnFamily family, const Byte
   Headroom::Promise promise;
   const ReadMemory memory(&store_->settings().headroom, Headroom::Rank::kReads, store_->settings().value_bytes_max,
                           &promise);
-  std::optional<FoundValue> found = Lookup(*store_, family, key, limit);
+  std::optional<ReadValue> found = Lookup(*store_, family, key, limit);
   if (memory.refusal()) {
     refused_.emplace(HashOfKey(family, key), TableReadLimit::Refusal::kLargeBlock);
     return std::nullopt;
@@ -360,8 +383,8 @@ Async<> RocksdbStorage::Pause(std::chrono::milliseconds time) {
       Phase::kQueue);
 }
 
-Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
-  FoundValue small = co_await GetSmall(family, key);
+Async<ReadValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
+  ReadValue small = co_await GetSmall(family, key);
   if (small || small.error().code != Errc::kTooLarge) co_return small;
   // The disk works on all values that wait for their turn.
   if (++large_reads_ > 1) {
@@ -375,7 +398,7 @@ Async<FoundValue> RocksdbStorage::Get(ColumnFamily family, Bytes key) {
     TableReadLimit none({});
     return *Lookup(store, family, key, none);
   };
-  FoundValue large = co_await ReadInMemory<std::optional<Bytes>>(read, Headroom::Rank::kReads, Lane::kLargeValues);
+  ReadValue large = co_await ReadInMemory<std::optional<Bytes>>(read, Headroom::Rank::kReads, Lane::kLargeValues);
   --large_reads_;
   co_return large;
 }
@@ -385,11 +408,11 @@ struct RocksdbStorage::Misses {
   static constexpr size_t kKeysMax = 16;
   std::vector<KeyInFamily> keys;
   std::vector<Scope::Ticket> waiters;
-  std::vector<FoundValue> found;
+  std::vector<ReadValue> found;
 };
 
-Async<FoundValue> RocksdbStorage::GetSmall(ColumnFamily family, Bytes key) {
-  if (std::optional<FoundValue> known = TryGet(family, key)) co_return std::move(*known);
+Async<ReadValue> RocksdbStorage::GetSmall(ColumnFamily family, Bytes key) {
+  if (std::optional<ReadValue> known = TryGet(family, key)) co_return std::move(*known);
   if (refused_.at(HashOfKey(family, key)) == TableReadLimit::Refusal::kLargeBlock) co_return NotSmall();
   std::shared_ptr<Misses>& open = misses_[scope_->trace().tenant];
   const bool is_first = open == nullptr || open->keys.size() == Misses::kKeysMax;
@@ -407,19 +430,19 @@ Async<> RocksdbStorage::ReadTogether(std::shared_ptr<Misses> misses) {
   scope_->trace().times = nullptr;
   co_await scope_->Yield();
   std::erase_if(misses_, [&misses](const auto& open) { return open.second == misses; });
-  misses->found = *co_await OnReaders<std::vector<FoundValue>>(
+  misses->found = *co_await OnReaders<std::vector<ReadValue>>(
       [keys = std::move(misses->keys)](RocksdbStore& store) { return LookUpSmall(store, keys); }, lane_of_misses_);
   lane_of_misses_ = std::ranges::any_of(misses->found, IsLargeValue) ? Lane::kLargeValues : Lane::kAny;
   for (const Scope::Ticket ticket : misses->waiters) scope_->Resume(ticket);
 }
 
-Async<std::vector<FoundValue>> RocksdbStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys, size_t max_bytes) {
-  Result<std::vector<FoundValue>> found = co_await ReadInMemory<std::vector<FoundValue>>(
+Async<std::vector<ReadValue>> RocksdbStorage::GetMany(ColumnFamily family, std::vector<Bytes> keys, size_t max_bytes) {
+  Result<std::vector<ReadValue>> found = co_await ReadInMemory<std::vector<ReadValue>>(
       [family, keys = std::move(keys), max_bytes](RocksdbStore& store) {
         return LookUpMany(store, family, keys, max_bytes);
       },
       Headroom::Rank::kReads);
-  co_return found ? *std::move(found) : std::vector<FoundValue>{Fail(std::move(found.error()))};
+  co_return found ? *std::move(found) : std::vector<ReadValue>{Fail(std::move(found.error()))};
 }
 
 Async<Result<std::vector<KeyValue>>> RocksdbStorage::Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
@@ -430,6 +453,15 @@ Async<Result<std::vector<KeyValue>>> RocksdbStorage::Scan(ColumnFamily family, B
         return range.family == ColumnFamily::kElements ? ScanAndReport(store, range) : ScanNow(store, range);
       },
       RankOfScans(family));
+}
+
+Async<Result<std::vector<ReadValue>>> RocksdbStorage::GetTogether(std::vector<KeyInFamily> keys) {
+  return ReadInMemory<std::vector<ReadValue>>(
+      [keys = std::move(keys)](RocksdbStore& store) {
+        rocksdb::ManagedSnapshot snapshot(&store.db());
+        return LookUpTogether(store, keys, snapshot.snapshot());
+      },
+      Headroom::Rank::kReads);
 }
 
 std::optional<std::vector<KeyValue>> RocksdbStorage::TryScanNames(const NamesScan& scan) {
@@ -444,7 +476,7 @@ std::optional<std::vector<KeyValue>> RocksdbStorage::TryScanNames(const NamesSca
       {.may_wait = false, .block_bytes_max = kSmallReadBytes, .bytes_max = bytes_max - scanned_bytes_});
   std::vector<KeyValue> found;
   const rocksdb::Status status = Iterate(*store_, range, &found);
-  const size_t bytes = BytesOfRecords(found);
+  const size_t bytes = BytesOf(found);
   scanned_bytes_ += kBytesOfASeek + limit.bytes() + bytes;
   if (!status.ok() || limit.refusal() != TableReadLimit::Refusal::kNone) return std::nullopt;
   const bool is_cut_short = bytes >= range.max_bytes && bytes < scan.max_bytes && found.size() < scan.max_items;
@@ -467,6 +499,14 @@ class RocksdbStorage::Snapshot final : public StorageScanner {
     ScanRange range{family, std::move(begin), std::move(end), max_items, max_bytes, snapshot_};
     return storage_->ReadInMemory<std::vector<KeyValue>>(
         [range = std::move(range)](RocksdbStore& store) { return ScanNow(store, range); }, RankOfScans(family));
+  }
+
+  Async<Result<std::vector<ReadValue>>> GetTogether(std::vector<KeyInFamily> keys) override {
+    return storage_->ReadInMemory<std::vector<ReadValue>>(
+        [keys = std::move(keys), snapshot = snapshot_](RocksdbStore& store) {
+          return LookUpTogether(store, keys, snapshot->snapshot());
+        },
+        Headroom::Rank::kReads);
   }
 
  private:
@@ -512,21 +552,36 @@ class RocksdbStorage::Bulk final : public BulkWrite {
 
 std::unique_ptr<BulkWrite> RocksdbStorage::NewBulkWrite() { return std::make_unique<Bulk>(this); }
 
+Async<Status> RocksdbStorage::RaiseFormat() {
+  return OnReaders<void>([](RocksdbStore& store) { return store.RaiseFormat(); });
+}
+
 // Tables count as they are compressed, and blob files not at all.
-Async<Result<uint64_t>> RocksdbStorage::EstimateObjectBytes(Bytes begin, Bytes end) {
-  if (end.empty()) end.assign(kHash128Bytes + 1, '\xff');
-  return OnReaders<uint64_t>([begin = std::move(begin), end = std::move(end)](RocksdbStore& store) -> Result<uint64_t> {
-    const rocksdb::Range range(begin, end);
+Async<Result<uint64_t>> RocksdbStorage::EstimateBytes(ColumnFamily family, Bytes begin, Bytes end) {
+  return OnReaders<uint64_t>([family, keys = StoredRange(family, begin, end)](RocksdbStore& store) -> Result<uint64_t> {
+    const rocksdb::Range range(keys.first, keys.second);
     uint64_t bytes = 0;
-    const rocksdb::Status status =
-        store.db().GetApproximateSizes(store.family(ColumnFamily::kObjects), &range, 1, &bytes);
-    if (!status.ok()) return Fail(ToError(status, "estimate the size of objects"));
+    const rocksdb::Status status = store.db().GetApproximateSizes(store.family(family), &range, 1, &bytes);
+    if (!status.ok()) return Fail(ToError(status, "estimate the size of a range"));
+    return bytes;
+  });
+}
+
+Async<Result<std::map<uint64_t, uint64_t>>> RocksdbStorage::EstimateBytesOfBuckets() {
+  using BytesById = std::map<uint64_t, uint64_t>;
+  return OnReaders<BytesById>([](RocksdbStore& store) -> Result<BytesById> {
+    BytesById bytes;
+    for (const ColumnFamily family : {ColumnFamily::kObjects, ColumnFamily::kNames}) {
+      const rocksdb::Status status = AddBucketSizes(&store.db(), store.family(family), &bytes);
+      if (!status.ok()) return Fail(ToError(status, "estimate the sizes of buckets"));
+    }
     return bytes;
   });
 }
 
 void RocksdbStorage::ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) {
-  store_->compactor().Request({store_->family(family), begin, end.empty() ? Bytes(kNamesPrefix) : end, live_bytes});
+  auto [first, last] = StoredRange(family, begin, end);
+  store_->compactor().Request({store_->family(family), std::move(first), std::move(last), live_bytes});
 }
 
 // Limit of the writes queued in memory while RocksDB accepts none. A large write leaves room for small ones.
@@ -571,6 +626,7 @@ Status RocksdbStorage::Append(const WriteOps& ops) {
     return Fail(ToError(added, "queue a write"));
   }
   operations_.PopSavePoint();
+  if (const uint64_t deleted = CountDeletedObjects(ops); deleted > 0) store_->idle_compaction().OnDeleted(deleted);
   for (const WriteOp& op : ops) {
     if (op.kind == WriteOp::Kind::kAppend) KeepAppended(op);
   }

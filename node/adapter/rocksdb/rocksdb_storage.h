@@ -36,18 +36,23 @@ class RocksdbStorage final : public Storage {
                                                            size_t max_bytes) override;
   Async<Result<std::vector<KeyValue>>> Scan(ColumnFamily family, Bytes begin, Bytes end, size_t max_items,
                                             size_t max_bytes) override;
+  Async<Result<std::vector<ReadValue>>> GetTogether(std::vector<KeyInFamily> keys) override;
   Async<Result<std::vector<KeyValue>>> ScanNames(NamesScan scan) override;
   std::optional<std::vector<KeyValue>> TryScanNames(const NamesScan& scan) override;
   std::unique_ptr<StorageScanner> OpenSnapshot(ColumnFamily family, const Bytes& begin, const Bytes& end) override;
   Async<Result<WriteSequence>> Write(WriteOps ops) override;
   uint64_t open_batch() const override { return committed_; }
   Async<Status> Sync(WriteSequence sequence) override;
-  Async<Result<uint64_t>> EstimateObjectBytes(Bytes begin, Bytes end) override;
+  Async<Status> RaiseFormat() override;
+  Async<Result<uint64_t>> EstimateBytes(ColumnFamily family, Bytes begin, Bytes end) override;
+  Async<Result<std::map<uint64_t, uint64_t>>> EstimateBytesOfBuckets() override;
+  double compaction_debt() const override { return store_->CompactionDebt(); }
   uint64_t position_at_start() const override { return store_->sequence_at_start(); }
   uint64_t synced_position() const override { return store_->syncer().requested_sequence(); }
   Async<Status> EraseAtNextStart(std::vector<KeyValue> kept) override;
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
   void ReleaseSpace(ColumnFamily family, const Bytes& begin, const Bytes& end, uint64_t live_bytes) override;
+  void OnDropped(uint64_t bytes) override { store_->idle_compaction().OnDropped(bytes); }
   bool refuses_writes() const override { return store_->health().refuses_writes(); }
   bool disk_full() const override { return store_->health().low_on_space(); }
   ReserveLevel reserve_level() const override;
@@ -60,8 +65,6 @@ class RocksdbStorage final : public Storage {
   // Writes everything queued since the last call as one batch, and passes pending syncs to the syncing thread.
   // Returns true if coroutines were resumed, which may queue more writes.
   bool Commit();
-  // Writes wait until flushes or compactions have caught up.
-  bool holds_writes() const { return waits_; }
 
  private:
   class Bulk;

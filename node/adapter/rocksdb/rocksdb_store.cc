@@ -137,8 +137,10 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   health_->set_on_read_only([syncer = syncer_.get()] { syncer->Wake(); });
   syncer_->Wake();  // The store may already be read-only.
   scarce_space_ = std::make_unique<ScarceSpace>(syncing.free_bytes_min, db, families_, cuts_.get(), health_.get(), log);
+  idle_compaction_ = std::make_unique<IdleCompaction>(db, family(ColumnFamily::kObjects), family(ColumnFamily::kNames));
   compactor_ = std::make_unique<RocksdbCompactor>(settings_.compactor_pause, syncing.recovery_interval, db, families_,
-                                                  scarce_space_.get(), health_.get(), std::move(log), metrics);
+                                                  scarce_space_.get(), idle_compaction_.get(), health_.get(),
+                                                  std::move(log), metrics);
   readers_ = std::make_unique<asio::thread_pool>(static_cast<size_t>(std::max(settings_.reader_threads, 1)));
   return {};
 }
@@ -174,6 +176,29 @@ std::string RocksdbStore::NewTablePath() { return fmt::format("{}/{}.sst", PathO
 bool RocksdbStore::HoldsWriters() {
   uint64_t held = 0;
   return db_->GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &held) && held != 0;
+}
+
+double RocksdbStore::CompactionDebt() {
+  constexpr double kTablesWithoutDebt = 16, kTablesOfFullDebt = kLevel0TablesMax - 4;
+  // RocksDB then stops no writer, and deletions must go on.
+  if (scarce_space_->is_scarce()) return 0;
+  const auto bytes_of_stop = static_cast<double>(rocksdb::ColumnFamilyOptions().hard_pending_compaction_bytes_limit);
+  double debt = 0;
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    std::string tables = "0";
+    uint64_t pending_bytes = 0;
+    db_->GetProperty(family, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &tables);
+    db_->GetIntProperty(family, rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &pending_bytes);
+    const double of_level0 = (std::stod(tables) - kTablesWithoutDebt) / (kTablesOfFullDebt - kTablesWithoutDebt);
+    const double of_others = 2 * static_cast<double>(pending_bytes) / bytes_of_stop - 1;
+    debt = std::max({debt, of_level0, of_others});
+  }
+  return std::min(debt, 1.0);
+}
+
+Status RocksdbStore::RaiseFormat() {
+  const std::lock_guard lock(raising_format_);
+  return directory_.RaiseFormat();
 }
 
 void RocksdbStore::FlushIfLarge(bool wait) {

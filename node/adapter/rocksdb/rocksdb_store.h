@@ -7,6 +7,7 @@
 #include <boost/asio/thread_pool.hpp>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -91,6 +92,9 @@ class RocksdbStore {
   uint64_t sequence_at_start() const { return sequence_at_start_; }
   // True while RocksDB blocks writes until a flush or a compaction has ended.
   bool HoldsWriters();
+  // As in the Storage port.
+  double CompactionDebt();
+  Status RaiseFormat();
   StoreSpace Space();
   // Only its first three figures, which need no list of the files.
   StoreSpace SpaceOfDisk();
@@ -98,6 +102,7 @@ class RocksdbStore {
   void FlushIfLarge(bool wait);
   RocksdbSyncer& syncer() { return *syncer_; }
   ScarceSpace& scarce_space() { return *scarce_space_; }
+  IdleCompaction& idle_compaction() { return *idle_compaction_; }
   RocksdbCompactor& compactor() { return *compactor_; }
   // Threads for reads that may wait for the disk.
   asio::thread_pool& readers() { return *readers_; }
@@ -115,17 +120,20 @@ class RocksdbStore {
 
   StoreSettings settings_;
   DataDirectory directory_;
+  std::mutex raising_format_;
   LogWatch log_watch_;
   std::unique_ptr<DamagedTables> damage_;
   std::shared_ptr<StoreHealth> health_;      // Shared with RocksDB, which calls it as a listener.
   std::shared_ptr<BlockCache> block_cache_;  // Likewise.
-  std::shared_ptr<TableCuts> cuts_ = std::make_shared<TableCuts>();  // Likewise.
+  std::shared_ptr<TableCuts> cuts_ =
+      std::make_shared<TableCuts>(settings_.memory.index_bytes_of_a_table_max);  // Likewise.
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   uint64_t sequence_at_start_ = 0;
   std::atomic<uint64_t> new_tables_{0};
   std::unique_ptr<RocksdbSyncer> syncer_;
   std::unique_ptr<ScarceSpace> scarce_space_;
+  std::unique_ptr<IdleCompaction> idle_compaction_;
   std::unique_ptr<RocksdbCompactor> compactor_;
   FairReads fair_reads_;
   std::unique_ptr<asio::thread_pool> readers_;

@@ -41,7 +41,9 @@ rocksdb::Status RocksdbTables::Append(const WriteOp& op) {
   Table& table = tables_[family->GetID()];
   if (table.writer == nullptr) {
     table.path = store_->NewTablePath();
-    const rocksdb::Options options = store_->db().GetOptions(family);
+    rocksdb::Options options = store_->db().GetOptions(family);
+    // These tables may have large values, and only LZ4 bounds how much their blocks expand.
+    if (op.family == ColumnFamily::kObjects) options.bottommost_compression = rocksdb::kDisableCompressionOption;
     table.writer = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(options), options, family);
     if (const rocksdb::Status opened = table.writer->Open(table.path); !opened.ok()) return opened;
   }

@@ -21,6 +21,7 @@
 #include "node/api/admin/admin_sites.h"
 #include "node/api/admin/console_files.h"
 #include "node/api/admin/limit_exchange.h"
+#include "node/api/admin/table_disk.h"
 #include "node/api/http/csrf_check.h"
 #include "node/api/riak/http/http_auth.h"
 #include "node/core/redis/key_name.h"
@@ -209,7 +210,20 @@ Async<HttpResponse> AdminApi::Usage(HttpRoute route, std::shared_ptr<const User>
   co_return Json(HttpStatus::ok, ToJson(std::move(sum)));
 }
 
+Async<HttpResponse> AdminApi::DescribeTable(std::string name) {
+  const Result<std::string> described = co_await sources_.describe_table(name);
+  if (!described) co_return JsonError(described.error());
+  if (name.empty()) co_return JsonResponse(HttpStatus::ok, *described + "\n");
+  json::value answer = json::parse(*described);
+  answer.as_object()["disk"] = admin::ToJson(co_await DiskOfTable(handler_, std::move(name)));
+  co_return Json(HttpStatus::ok, answer);
+}
+
 Async<AdminReply> AdminApi::AnswerMember(AdminCall call) {
+  if (call.target == kTableDiskTarget && sources_.tables != nullptr) {
+    co_return AdminReply{static_cast<unsigned>(HttpStatus::ok),
+                         json::serialize(admin::ToJson(OwnDiskOfTable(sources_.tables->PartsOnDisk(), call.body)))};
+  }
   if (call.target == kReportTarget && sources_.usage != nullptr) {
     co_return AdminReply{static_cast<unsigned>(HttpStatus::ok),
                          json::serialize(admin::ToJson(sources_.usage->Describe(call.body)))};
@@ -319,11 +333,8 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
     co_return sites ? Json(HttpStatus::ok, ToJson(ToAdmin(*handler_->CurrentTopology(), *sites)))
                     : JsonError(sites.error());
   }
-  if ((path + '/').starts_with(kTablesPath) && sources_.describe_table) {
-    const auto described =
-        co_await sources_.describe_table(PercentDecode(path.substr(std::min(path.size(), kTablesPath.size()))));
-    co_return described ? JsonResponse(HttpStatus::ok, *described + "\n") : JsonError(described.error());
-  }
+  if ((path + '/').starts_with(kTablesPath) && sources_.describe_table)
+    co_return co_await DescribeTable(PercentDecode(path.substr(std::min(path.size(), kTablesPath.size()))));
   co_return AnswerRead(path);
 }
 
@@ -338,6 +349,7 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
   if (path == "/metrics") {
     std::string text = admin::MetricsText(*sources_.metrics);
     if (sources_.usage != nullptr) text += sources_.usage->MetricsText();
+    if (sources_.tables != nullptr) text += MetricsTextOf(sources_.tables->PartsOnDisk());
     HttpResponse response = TextResponse(HttpStatus::ok, text);
     response.set(beast_http::field::content_type, "text/plain; version=0.0.4; charset=utf-8");
     return response;

@@ -25,6 +25,7 @@
 #include "node/env/handler/admin_handler.h"
 #include "node/env/handler/backup_handler.h"
 #include "node/env/handler/site_handler.h"
+#include "node/env/handler/table_handler.h"
 
 namespace dynamo {
 
@@ -56,6 +57,7 @@ class AdminApi {
     const AdminAuth* auth = nullptr;  // nullptr: authentication is off.
     RecoveryHandler* recovery = nullptr;
     const ClientRegister* client_register = nullptr;
+    const table::TableHandler* tables = nullptr;
   };
   explicit AdminApi(Sources sources)
       : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}
@@ -75,6 +77,8 @@ class AdminApi {
   Async<HttpAnswer> AnswerClient(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request);
   // Of all members. `user`: nullptr if the reader is none.
   Async<HttpResponse> Usage(HttpRoute route, std::shared_ptr<const User> user);
+  // An empty name lists all tables.
+  Async<HttpResponse> DescribeTable(std::string name);
   // /nodes/NODE/PATH: what the member answers to PATH; *: what each member answers.
   Async<HttpResponse> CallMembers(HttpRequest request);
   Async<HttpResponse> CallAllMembers(AdminCall call);

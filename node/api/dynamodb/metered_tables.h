@@ -52,6 +52,7 @@ class MeteredTables final : public table::TableHandler {
   Async<Result<table::TableSize>> EstimateSize(table::TablePtr table, TimePoint deadline) override {
     return tables_->EstimateSize(std::move(table), deadline);
   }
+  std::vector<table::PartOnDisk> PartsOnDisk() const override { return tables_->PartsOnDisk(); }
   Async<Result<table::Definition>> Create(table::Definition definition, TimePoint deadline) override {
     return tables_->Create(std::move(definition), deadline);
   }

@@ -51,6 +51,11 @@ constexpr bool IsFenced(Verb verb) {
          verb == Verb::kReadTogether || verb >= Verb::kAdopt;
 }
 
+// Such a call waits while the owners' compactions are behind. What follows an acknowledged write does not.
+constexpr bool BeginsWrites(Verb verb) {
+  return verb == Verb::kWrite || verb == Verb::kWriteTogether || verb == Verb::kSweep || verb == Verb::kArrive;
+}
+
 // In a global table, the keys of such a call are followed by the replica's record, and by the grave of each item.
 constexpr bool NeedsReplica(Verb verb) {
   return verb == Verb::kWrite || verb == Verb::kWriteTogether || verb >= Verb::kAdopt;
@@ -212,8 +217,11 @@ struct Purge {
   using Reply = Swept;
 
   Bytes bucket;
+  // Instead stores the tombstone that makes each owner drop the bucket's keys in this partition (rule S7). Release
+  // 0.3.0 does not know the field.
+  std::optional<bool> drops = {};
 
-  static auto Fields(auto& self) { return std::tie(self.bucket); }
+  static auto Fields(auto& self) { return std::tie(self.bucket, self.drops); }
 };
 
 struct Record {

@@ -43,6 +43,12 @@ BucketKind KindOf(std::string_view bucket);
 // Of a bucket of items, of an index, or of a replica.
 uint64_t IdOf(std::string_view bucket);
 
+// Whether owners drop the keys of such a bucket once it is deleted. No item and no index entry has a bare prefix as its
+// key.
+inline bool IsDroppable(BucketKind kind) {
+  return kind == BucketKind::kItems || kind == BucketKind::kLocalIndex || kind == BucketKind::kGlobalIndex;
+}
+
 // Whether the key is that of an item in a table without a sort key. Also true for one in 65,536 other items.
 bool IsWholeCollection(std::string_view bucket, std::string_view key);
 

@@ -567,6 +567,10 @@ class ProcedureRun {
 
   Result<Swept> Serve(const Purge& purge) {
     if (surroundings_->reserve_is_low) return Fail(DeletionsWait());
+    if (purge.drops) {
+      view_->PutTombstone({purge.bucket, FirstKeyIn(purge.bucket, view_->partition())});
+      return Swept();
+    }
     if (Status turn = KindOf(purge.bucket) == BucketKind::kFeeds ? Status() : TakeTurnToSweep(); !turn)
       return Fail(std::move(turn.error()));
     for (const auto& [key, value] : view_->page()->values) view_->PutTombstone({purge.bucket, key});

@@ -4,6 +4,7 @@
 
 #include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/large_key.h"
+#include "node/core/values/stub.h"
 
 namespace dynamo {
 namespace {
@@ -52,7 +53,10 @@ Result<ObjectHeader> DecodeValueHeader(std::string_view encoded) {
   });
 }
 
+bool IsIntact(std::string_view stored) { return DecodeStub(stored) || DecodeValueHeader(stored); }
+
 bool HasValue(std::string_view encoded) {
+  if (DecodeStub(encoded)) return true;
   const Result<ObjectHeader> header = DecodeValueHeader(encoded);
   return header ? header->has_value : !encoded.empty();
 }
@@ -72,6 +76,7 @@ Result<Bytes> JoinEncoded(std::string_view a, std::string_view b) {
 
 Hash128 DigestOf(std::string_view encoded) {
   if (IsCrdt(encoded)) return DigestOfCrdt(encoded);
+  if (const std::optional<Stub> stub = DecodeStub(encoded)) return stub->digest;
   const std::optional<Bytes> head = redis::HeadOf(encoded);
   return head ? HashOf(*head) : DigestOfObject(encoded);
 }

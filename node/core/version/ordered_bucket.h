@@ -6,6 +6,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "node/core/version/object_key.h"
@@ -39,6 +40,23 @@ inline bool IsOrdered(const ObjectKey& key) { return IsOrdered(key.type, key.buc
 // `partitions`: a power of two.
 inline Bytes OrderedBucket(uint32_t partitions, std::string_view name) {
   return Bytes(kOrderedMark).append(1, static_cast<char>(std::countr_zero(partitions))).append(name);
+}
+
+// Of the bucket of a table, an index, a stream or a replica: the mark, the bits, a byte for the kind, and an id.
+inline constexpr size_t kBucketWithIdBytes = 13;
+// Begins the names (object_key.h) of all keys in such buckets, and no others.
+inline constexpr std::string_view kNamesWithIds{"\6tables\x0d\1\0\xff", 11};
+// Of such a name without its key.
+inline constexpr size_t kNameOfBucketWithIdBytes = kNamesWithIds.size() - kOrderedMark.size() + kBucketWithIdBytes;
+
+// nullopt: the name is in no such bucket.
+inline std::optional<std::string_view> BucketWithIdIn(std::string_view name) {
+  if (name.size() < kNameOfBucketWithIdBytes || !name.starts_with(kNamesWithIds)) return std::nullopt;
+  return name.substr(kNameOfBucketWithIdBytes - kBucketWithIdBytes, kBucketWithIdBytes);
+}
+
+inline uint64_t IdOfBucket(std::string_view bucket_with_id) {
+  return ByteReader(bucket_with_id.substr(kBucketWithIdBytes - sizeof(uint64_t))).U64();
 }
 
 inline uint32_t PrefixOfKey(std::string_view key) {

@@ -34,6 +34,17 @@ struct CommandsRequest {
   uint64_t seed = 0;  // Set by the service: chooses the random fields of a consistent key.
 };
 
+// Of the words of the commands that may write. nullopt: there is none.
+inline std::optional<size_t> WrittenBytesOf(const CommandsRequest& request) {
+  std::optional<size_t> bytes;
+  for (const redis::Command& command : request.commands) {
+    const redis::CommandType* const type = redis::FindCommandType(command.front());
+    if (type == nullptr || !type->writes()) continue;
+    for (const auto& word : command) bytes = bytes.value_or(0) + word.size();
+  }
+  return bytes;
+}
+
 struct CommandsReply {
   std::vector<redis::Reply> replies;
   uint32_t copies = 0;                    // The nodes that have stored the write by now.

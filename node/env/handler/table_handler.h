@@ -42,6 +42,15 @@ struct TableSize {
   uint64_t items = 0, bytes = 0;
 };
 
+// What a part of a table takes of one node's files.
+struct PartOnDisk {
+  std::string table;
+  // items, index, stream or replica. Without a table, other: closed streams, and deleted data that still takes space.
+  std::string part;
+  std::string index;
+  uint64_t bytes = 0;
+};
+
 inline constexpr size_t kTransactionSizeMax = 4u << 20;
 
 struct TableWrite {
@@ -112,6 +121,8 @@ class TableHandler {
   virtual TableSize SizeOf(const TablePtr& table, uint64_t index_id) = 0;
   // A new estimate of the table itself, from the items that can be read in half of the time until the deadline.
   virtual Async<Result<TableSize>> EstimateSize(TablePtr table, TimePoint deadline) = 0;
+  // Of this node, some seconds ago. Only the first shard knows them.
+  virtual std::vector<PartOnDisk> PartsOnDisk() const = 0;
 
   // These two draw the ids that are 0. kAlreadyExists: the name is in use. kTooLarge: there are too many tables.
   virtual Async<Result<Definition>> Create(Definition definition, TimePoint deadline) = 0;

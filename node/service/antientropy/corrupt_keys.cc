@@ -5,7 +5,8 @@
 
 #include "node/core/replication/local_state.h"
 #include "node/core/values/encoded_value.h"
-#include "node/service/base/range_scan.h"
+#include "node/service/replica/stubs/conversion.h"
+#include "node/service/replica/stubs/object_scan.h"
 
 namespace dynamo {
 
@@ -29,8 +30,8 @@ Async<CorruptKeys::Checked> CorruptKeys::Check(PartitionId partition, std::funct
   constexpr size_t kObjectsOfAPage = 4096;
   const uint32_t partitions = shard_->topology().partitions;
   const uint64_t repaired_before = repaired_;
-  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, partitions,
-                 LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1));
+  ObjectScan scan(&shard_->objects, LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1),
+                  ObjectScan::Shows::kObjects);
   Status read;
   while (read && !scan.at_end() && wanted()) {
     auto page = co_await scan.Next(kObjectsOfAPage, shard_->config->background_page_bytes);
@@ -80,7 +81,11 @@ Async<> CorruptKeys::RepairAll() {
 // Also for unowned objects, which can be cleaned up only if they are readable.
 Async<bool> CorruptKeys::Repair(KeyPtr key) {
   const Result<Bytes> own = co_await shard_->replica.Read(key);
-  if (own && (own->empty() || DecodeValueHeader(*own))) co_return true;  // Written over since.
+  if (own && (own->empty() || DecodeValueHeader(*own))) {
+    // Unless it was written over since, only its stub is damaged.
+    if (!shard_->key_index.writes_stubs() || !KeyIndex::GetsStub(key->storage_key, *own)) co_return true;
+    co_return (co_await RewriteAsStubs(shard_, {key})).has_value();
+  }
   if (repairing_) repairing_(*key);
   const bool last_copy = shard_->PreferenceListOf(*key).owners == std::vector{shard_->self};
   if (co_await shard_->replica.RepairRecords(key, last_copy)) co_return true;

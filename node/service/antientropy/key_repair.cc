@@ -202,7 +202,7 @@ Async<Result<peer::ObjectsFound>> FindObjects(LocalShard* shard, peer::ObjectsGe
     co_return Fail(Errc::kInvalidArgument, "fetch: the keys are too many, or do not ascend within the partition");
   peer::ObjectsFound answer;
   answer.set_reap_generation(shard->generations.Of(get.range().partition()));
-  for (auto& stored : co_await shard->env.storage->GetMany(ColumnFamily::kObjects, std::move(keys), kBytesOfARepair)) {
+  for (auto& stored : co_await shard->objects.GetMany(std::move(keys), kBytesOfARepair)) {
     if (!stored && stored.error().code != Errc::kCorrupt) co_return Fail(std::move(stored.error()));
     const uint32_t place = answer.answered();
     answer.set_answered(place + 1);

@@ -175,8 +175,8 @@ Async<Status> Pull::FetchDiffering(const LastDigests* entries) {
       wanted.push_back({key, own_digest});
       if (Result<ObjectHeader> header = DecodeValueHeader(**own)) wanted.back().own_header = *std::move(header);
     };
-    Status done = co_await ReadSorted(shard_->env.storage, ColumnFamily::kObjects, std::move(keys),
-                                      shard_->config->background_page_bytes, compare);
+    Status done =
+        co_await ReadSorted(shard_->objects.many(), std::move(keys), shard_->config->background_page_bytes, compare);
     co_await comparison_->reader.throttle->Spend(bytes);
     if (done) done = co_await FetchKeys(comparison_, std::move(wanted));
     if (!done) co_return done;

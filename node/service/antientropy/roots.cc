@@ -5,8 +5,8 @@
 #include "node/core/antientropy/hash_tree.h"
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/values/encoded_value.h"
-#include "node/service/base/range_scan.h"
 #include "node/service/base/replica_range.h"
+#include "node/service/replica/stubs/object_scan.h"
 
 namespace dynamo {
 namespace {
@@ -19,7 +19,7 @@ void AddToItsTree(const SliceReader& reader, const KeyValue& stored, TreesByN* t
   const auto tree = trees->find(reader.shard->NOf(*key));
   if (tree == trees->end()) return;
   const LeafIndex leaf = LeafOfStorageKey(stored.key, reader.shard->topology().partitions);
-  if (DecodeValueHeader(stored.value)) {
+  if (IsIntact(stored.value)) {
     tree->second.Add(leaf, stored.key, DigestOf(stored.value));
   } else {
     tree->second.Add(leaf, stored.key, HashOf(stored.value));
@@ -39,7 +39,7 @@ Async<Result<std::vector<TreeRoot>>> ReadRoots(SliceReader reader, PartitionId p
 
   const uint32_t partitions = shard->topology().partitions;
   const KeyRange whole = LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1);
-  RangeScan scan(shard->env.storage, ColumnFamily::kObjects, partitions, whole);
+  ObjectScan scan(&shard->objects, whole, ObjectScan::Shows::kDigests);
   while (!scan.at_end()) {
     if (shard->Now() >= deadline) co_return Fail(Errc::kTimeout, "the partition was not read in time");
     const auto page = co_await scan.Next(kPageObjects, shard->config->background_page_bytes);

@@ -4,7 +4,8 @@
 #include <utility>
 
 #include "node/core/values/encoded_value.h"
-#include "node/service/base/range_scan.h"
+#include "node/core/values/stub.h"
+#include "node/service/replica/stubs/object_scan.h"
 
 namespace dynamo {
 namespace {
@@ -12,7 +13,7 @@ namespace {
 void AddToSlice(const SliceReader& reader, const SliceWanted& wanted, const KeyValue& stored, Slice* slice) {
   JournalEntry entry{NameIn(stored.key)};
   if (!wanted.excluded.empty() && wanted.excluded.contains(std::string(TypeOfName(entry.name)))) return;
-  if (DecodeValueHeader(stored.value)) {
+  if (IsIntact(stored.value)) {
     entry.digest = ShortDigest(DigestOf(stored.value));
   } else {
     reader.on_corrupt(stored.key);
@@ -35,7 +36,7 @@ Async<Result<Slice>> ReadSlice(SliceReader reader, SliceWanted wanted) {
   constexpr size_t kObjectsOfAPage = 4096, kEntryBytesMax = 512u << 10;
   LocalShard* const shard = reader.shard;
   const uint32_t partitions = shard->topology().partitions;
-  RangeScan scan(shard->env.storage, ColumnFamily::kObjects, partitions, KeyRangeOf(wanted.span));
+  ObjectScan scan(&shard->objects, KeyRangeOf(wanted.span), ObjectScan::Shows::kDigests);
   Slice slice;
   slice.last = wanted.span.last;
   const auto is_wanted = [&wanted](const std::string& type) { return !wanted.excluded.contains(type); };
@@ -51,7 +52,7 @@ Async<Result<Slice>> ReadSlice(SliceReader reader, SliceWanted wanted) {
       ended = std::exchange(point, PointOf(stored.key)) != PointOf(stored.key) && full;
       if (ended) break;
       AddToSlice(reader, wanted, stored, &slice);
-      bytes += stored.key.size() + stored.value.size();
+      bytes += stored.key.size() + DecodeStub(stored.value).value_or(Stub{{}, stored.value.size()}).object_bytes;
       full |=
           slice.items.size() >= wanted.keys_max || bytes >= wanted.bytes_max || slice.entries.size() >= kEntryBytesMax;
     }

@@ -7,9 +7,9 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/service/antientropy/intact_owner.h"
-#include "node/service/base/range_scan.h"
 #include "node/service/records/divided_keys.h"
 #include "node/service/records/key_properties.h"
+#include "node/service/replica/stubs/object_scan.h"
 
 namespace dynamo {
 namespace {
@@ -137,11 +137,12 @@ Async<> RangeBackup::CompareWithOwners() {
 }
 
 Async<Status> RangeBackup::WriteObjects() {
-  StorageScanner* const source = snapshot_ != nullptr ? snapshot_.get() : shard_->env.storage;
+  // Only tables have stubs.
+  const auto shows = types_.contains(kTablesType) ? ObjectScan::Shows::kObjects : ObjectScan::Shows::kDigests;
   KeyRange key_range = LeafKeyRange(range_.partition, shard_->topology().partitions, 0, kTreeLeaves - 1);
   for (bool more = true; more;) {
     const TopologyVersion version = shard_->topology().version;
-    RangeScan scan(source, ColumnFamily::kObjects, shard_->topology().partitions, key_range);
+    ObjectScan scan(&shard_->objects, key_range, shows, snapshot_.get());
     auto page = co_await scan.Next(kPageObjects, shard_->config->background_page_bytes);
     if (!page) co_return Fail(std::move(page.error()));
     const Status may = MayWrite();

@@ -8,12 +8,6 @@
 
 namespace dynamo {
 
-uint64_t BytesOf(const std::vector<KeyValue>& items) {
-  uint64_t bytes = 0;
-  for (const KeyValue& item : items) bytes += item.key.size() + item.value.size();
-  return bytes;
-}
-
 bool IsFull(const std::vector<KeyValue>& items, size_t max_items, size_t max_bytes) {
   return items.size() >= max_items || BytesOf(items) >= max_bytes;
 }

@@ -12,8 +12,6 @@
 
 namespace dynamo {
 
-// The size of all keys and values, as Storage::Scan counts it.
-uint64_t BytesOf(const std::vector<KeyValue>& items);
 // Whether Storage::Scan stopped at a limit, and not at the end of the range.
 bool IsFull(const std::vector<KeyValue>& items, size_t max_items, size_t max_bytes);
 
@@ -29,6 +27,8 @@ class RangeScan {
   bool at_end() const { return at_end_; }
   // First key of the next page, unless the scan is at the end.
   const Bytes& next_begin() const { return range_.begin; }
+  // The next page begins here, within the last one.
+  void GoBackTo(Bytes key) { GoOnFrom(std::move(key)); }
   // Number of skipped leaves. If it is not 0, the result is incomplete.
   uint32_t unreadable() const { return static_cast<uint32_t>(unreadable_.size()); }
   const std::vector<LeafIndex>& unreadable_leaves() const { return unreadable_; }

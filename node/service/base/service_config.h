@@ -57,7 +57,7 @@ struct ServiceConfig {
   // Only tests switch it off, so that the rules for a leader that has not caught up are tried for long.
   bool catches_up = true;
   // While a shard decides at least so many steps a second, lazy changes wait for the next step of their group.
-  uint32_t lazy_from_steps_per_second = 200;
+  uint32_t lazy_from_steps_per_second = 400;
   // Whether a node whose volume has gone back has itself replaced. Only tests whose ring must stay switch it off.
   bool rebuilds_volume = true;
   uint32_t buckets_max = 10'000;  // Buckets with properties of their own.
@@ -100,6 +100,9 @@ struct ServiceConfig {
   Duration reap_timeout{10'000'000};          // For one response of a member.
   // A read during a removal may restore the object at some owners. Without anti-entropy they would stay different.
   bool reaps() const { return reap_interval > Duration::zero() && anti_entropy_interval > Duration::zero(); }
+
+  // How long all members must have run this release before a node converts the tables that an earlier one has stored.
+  Duration upgrade_final_after = std::chrono::hours(1);
 
   std::string site_name;                      // From the certificate of the site port.
   uint64_t site_queue_bytes_max = 64u << 20;  // Per node and other site.

@@ -107,6 +107,29 @@ Status ShardContext::CheckSiteTakesWrites(const std::string& type) const {
   return sites().CheckWritable(type);
 }
 
+Async<Status> ShardContext::AwaitCompactions(PartitionId partition, uint32_t n, size_t bytes, TimePoint deadline) {
+  // Keys, versions and the journal.
+  constexpr size_t kBytesBesideAWrite = 256;
+  const std::vector<NodeId>& owners = OwnersOf(partition, n);
+  std::vector<DebtLevel> levels;
+  for (const NodeId owner : owners) {
+    const auto debt = view_->debts.find(owner);
+    if (IsUp(owner)) levels.push_back(debt == view_->debts.end() ? 0 : debt->second);
+  }
+  std::ranges::sort(levels);
+  const DebtLevel of_majority = levels.empty() ? 0 : levels[std::min(owners.size() / 2, levels.size() - 1)];
+  if (of_majority == 0) co_return Status{};
+  const TimePoint now = Now();
+  const std::optional<TimePoint> turn = debt_pace_.Admit(now, env.scope->trace().tenant, bytes + kBytesBesideAWrite,
+                                                         of_majority, now + (deadline - now) / 2);
+  if (!turn) {
+    metrics->shed.Add();
+    co_return Fail({Errc::kOverloaded, "overload: the disks cannot compact as fast as clients write", Effect::kNone});
+  }
+  if (*turn > now) co_await env.Sleep(*turn - now, Phase::kQueue);
+  co_return Status{};
+}
+
 bool ShardContext::Supports(NodeId node, uint32_t version) const {
   const auto info = view_->nodes.find(node);
   return info != view_->nodes.end() && info->second.protocol_version >= version;

@@ -92,6 +92,11 @@ class ShardContext {
   bool HasWrongClock(NodeId node) const {
     return node == self ? ClockOff() != Duration(0) : view_->wrong_clocks.contains(node);
   }
+  // Whether the compactions of any member are behind. A client's write then calls AwaitCompactions.
+  bool HasDebts() const { return !view_->debts.empty(); }
+  // Waits for the turn of a write of `bytes`, unless a majority of the owners keeps up with its compactions.
+  // kOverloaded: that would take more than half of the time until the deadline.
+  Async<Status> AwaitCompactions(PartitionId partition, uint32_t n, size_t bytes, TimePoint deadline);
   // Whether the node's release speaks this version of the protocol between nodes.
   bool Supports(NodeId node, uint32_t version) const;
   // Whether clients can use the type.
@@ -160,6 +165,7 @@ class ShardContext {
   Duration OffAt(WallMicros wall) const;
 
   ClusterViewPtr view_;
+  DebtPace debt_pace_;
   std::optional<PreferenceLists> lists_;
   Bytes shard_table_;
   std::optional<ContextSigner> signer_;

@@ -6,21 +6,19 @@
 
 namespace dynamo {
 
-Async<Result<std::vector<ReadValue>>> ReadSome(Storage* storage, ColumnFamily family, std::vector<Bytes> keys,
-                                               size_t page_bytes) {
-  std::vector<ReadValue> values = co_await storage->GetMany(family, std::move(keys), page_bytes);
+Async<Result<std::vector<ReadValue>>> ReadSome(GetMany get, std::vector<Bytes> keys, size_t page_bytes) {
+  std::vector<ReadValue> values = co_await get(std::move(keys), page_bytes);
   for (ReadValue& value : values) {
     if (!value && value.error().code != Errc::kCorrupt) co_return Fail(std::move(value.error()));
   }
   co_return values;
 }
 
-Async<Status> ReadSorted(Storage* storage, ColumnFamily family, std::vector<Bytes> keys, size_t page_bytes,
-                         OnValue found) {
+Async<Status> ReadSorted(GetMany get, std::vector<Bytes> keys, size_t page_bytes, OnValue found) {
   constexpr size_t kKeysOfARead = 256;
   for (size_t next = 0; next < keys.size();) {
     const auto some = std::span(keys).subspan(next, std::min(kKeysOfARead, keys.size() - next));
-    auto values = co_await ReadSome(storage, family, std::vector(some.begin(), some.end()), page_bytes);
+    auto values = co_await ReadSome(get, std::vector(some.begin(), some.end()), page_bytes);
     if (!values) co_return Fail(std::move(values.error()));
     for (ReadValue& value : *values) found(next++, std::move(value));
   }

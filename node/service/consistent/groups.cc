@@ -292,9 +292,8 @@ bool Groups::IsNeededReceipt(const ObjectKey& key) const {
 Async<bool> Groups::MayReap(KeyPtr key) {
   if (IsNeededReceipt(key->key)) co_return false;
   // Only the tombstone of a floor tells an owner to delete the entries that have reached it late.
-  if (IsFloorOfEntries(key->key)) {
-    const Range entries{key->key.bucket, key->key.key + '\0', EndOfPrefix(key->key.key)};
-    const auto listed = co_await ListVersions(&Of({key->key.type, key->partition}).context, entries);
+  if (const std::optional<Range> entries = EntriesOfFloor(key->key)) {
+    const auto listed = co_await ListVersions(&Of({key->key.type, key->partition}).context, *entries);
     if (!listed || !listed->keys().empty()) co_return false;
   }
   const Result<Bytes> stored = co_await shard_->store.GetCached(key);

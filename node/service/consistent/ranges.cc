@@ -39,7 +39,7 @@ Result<BucketScan> ScanOfRange(const GroupContext& group, Range range) {
   if (!shard.key_index.complete(group.id.partition))
     return Fail(Errc::kStorage, "an owner of the partition is still building its key index");
   range = range.Within(group.id.partition);
-  BucketScan scan{shard.key_index.prefix() + StorageKeyOf(bucket, 0).substr(kHash128Bytes)};
+  BucketScan scan{shard.key_index.KeyOfBucket(bucket.type, bucket.bucket)};
   if (range.empty()) return scan;
   scan.names = {scan.prefix + range.begin, range.end.empty() ? EndOfPrefix(scan.prefix) : scan.prefix + range.end,
                 range.backward, range.keys_max, range.bytes_max};

@@ -253,7 +253,7 @@ Async<> Journal::Trim(PartitionId partition) {
   Storage* const storage = shard_->env.storage;
   if (part.oldest <= old && IsTooLong(part)) {
     const KeyRange keys = LeafKeyRange(partition, shard_->topology().partitions, 0, kTreeLeaves - 1);
-    part.partition_bytes = (co_await storage->EstimateObjectBytes(keys.begin, keys.end)).value_or(0);
+    part.partition_bytes = (co_await storage->EstimateBytes(ColumnFamily::kObjects, keys.begin, keys.end)).value_or(0);
   }
   const auto may_go = [&](uint64_t time) { return time <= passed || (time <= old && IsTooLong(part)); };
   while (part.state.chunk_bytes > 0 && may_go(part.oldest) && !hurried_) {

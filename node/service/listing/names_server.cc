@@ -227,8 +227,8 @@ Async<Result<size_t>> NamesServer::AddShown(ObjectKey bucket, std::span<const By
   const auto turn =
       co_await shard_->memory.disk.Await(kLookedAtBytesMax, shard_->Now() + shard_->config->request_timeout);
   if (!turn) co_return Fail(turn.error());
-  const Status read = co_await ReadSorted(shard_->env.storage, ColumnFamily::kObjects, std::move(keys),
-                                          shard_->config->background_page_bytes, look);
+  const Status read =
+      co_await ReadSorted(shard_->objects.many(), std::move(keys), shard_->config->background_page_bytes, look);
   if (!read) co_return Fail(read.error());
   co_return bytes;
 }

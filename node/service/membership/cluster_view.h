@@ -9,6 +9,7 @@
 #include "common/base/ids.h"
 #include "common/base/net.h"
 #include "common/base/result.h"
+#include "node/core/fairness/debt.h"
 #include "node/core/membership/member_table.h"
 #include "node/core/membership/peer_clocks.h"
 #include "node/core/topology/topology.h"
@@ -35,6 +36,7 @@ struct ClusterView {
   std::set<NodeId> had_full_disks;                // Nodes, also this one, whose disks are full or have been so lately.
   std::set<NodeId> wrong_clocks;                  // Other nodes that have found their clock wrong.
   std::map<NodeId, ReserveLevel> short_reserves;  // Other nodes whose reserves are not ample.
+  std::map<NodeId, DebtLevel> debts;              // Of the nodes whose compactions are behind, this one included.
   ClockRange clocks;                              // Of the other members.
   // Where the other members serve clients of Redis Cluster, as their last probe has said. Port 0: nowhere.
   std::map<NodeId, HostPort> redis_addresses;

@@ -42,12 +42,12 @@ void MembershipContext::MakeOwnShardTable() {
 void MembershipContext::Refresh() {
   MakeOwnShardTable();
   // This runs after every message, and the view rarely changes. So compare hashes and counters first.
-  const bool same = view_ && view_->topology == topology && view_->nodes_hash == table.hash() &&
-                    view_->removed == IsRemoved() && view_->refuse_writes == refuse_writes &&
-                    view_->rolled_back == rolled_back && view_->full_disks == full_disks &&
-                    view_->had_full_disks == had_full_disks && view_->wrong_clocks == wrong_clocks &&
-                    view_->clocks == clocks && view_->redis_addresses == redis_addresses &&
-                    view_->shard_tables == shard_tables_ && view_->short_reserves == short_reserves;
+  const bool same =
+      view_ && view_->topology == topology && view_->nodes_hash == table.hash() && view_->removed == IsRemoved() &&
+      view_->refuse_writes == refuse_writes && view_->rolled_back == rolled_back && view_->full_disks == full_disks &&
+      view_->had_full_disks == had_full_disks && view_->wrong_clocks == wrong_clocks && view_->clocks == clocks &&
+      view_->redis_addresses == redis_addresses && view_->shard_tables == shard_tables_ &&
+      view_->short_reserves == short_reserves && view_->debts == debts;
   if (same && view_verdicts_ == detector.verdicts()) return;
   view_verdicts_ = detector.verdicts();
   std::set<NodeId> up;
@@ -86,6 +86,7 @@ void MembershipContext::Refresh() {
   fresh->had_full_disks = had_full_disks;
   fresh->wrong_clocks = wrong_clocks;
   fresh->short_reserves = short_reserves;
+  fresh->debts = debts;
   fresh->clocks = clocks;
   fresh->redis_addresses = redis_addresses;
   fresh->shard_tables = shard_tables_;

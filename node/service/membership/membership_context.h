@@ -43,6 +43,7 @@ class MembershipContext {
   std::set<NodeId> had_full_disks;  // As in ClusterView.
   std::set<NodeId> wrong_clocks;    // Members that have found their clock wrong.
   std::map<NodeId, ReserveLevel> short_reserves;  // As in ClusterView.
+  std::map<NodeId, DebtLevel> debts;              // Likewise.
   ClockRange clocks;
   std::map<NodeId, HostPort> redis_addresses;  // As in ClusterView.
 

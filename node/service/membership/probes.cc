@@ -22,6 +22,8 @@ void ReportHealth(const MembershipContext& context, Message* message) {
   message->set_rolled_back(context.is_rolled_back);
   message->set_disk_full(env.storage->disk_full());
   message->set_reserve_level(std::to_underlying(env.storage->reserve_level()));
+  if (const auto debt = context.debts.find(context.self_id()); debt != context.debts.end())
+    message->set_debt_level(debt->second);
   const Duration off = context.clocks.Off(env.clock->WallNow(), env.clock->Now());
   message->set_clock_wrong(std::chrono::abs(off) > context.config.clock_ahead_max);
   message->set_shard_table(Bytes(context.ShardTableOf(context.self_id())));
@@ -42,6 +44,14 @@ void OnReserveLevel(MembershipContext* context, NodeId from, uint32_t number) {
     context->short_reserves.erase(from);
   } else {
     context->short_reserves[from] = level;
+  }
+}
+
+void OnDebtLevel(MembershipContext* context, NodeId node, DebtLevel level) {
+  if (level == 0) {
+    context->debts.erase(node);
+  } else {
+    context->debts[node] = std::min(level, kDebtLevelMax);
   }
 }
 
@@ -67,6 +77,7 @@ void OnHealth(MembershipContext* context, NodeId from, const Message& message) {
   note(context->full_disks, message.disk_full(), "node_disk_full", "node_disk_has_space");
   note(context->wrong_clocks, message.clock_wrong(), "node_clock_wrong", "node_clock_right");
   OnReserveLevel(context, from, message.reserve_level());
+  OnDebtLevel(context, from, message.debt_level());
   OnRedisAddress(context, from, message.redis_address());
   if (from != context->self_id()) context->SetShardTable(from, message.shard_table());
 }
@@ -76,6 +87,7 @@ void OnHealth(MembershipContext* context, NodeId from, const Message& message) {
 Async<Result<Duration>> Probes::Tick() {
   const ShardEnv& env = context_->env;
   Perform(context_->detector.Tick(env.clock->Now()));
+  MeasureDebt();
   AnnounceHealth();
   NoteFullDisks();
   context_->Refresh();
@@ -85,13 +97,26 @@ Async<Result<Duration>> Probes::Tick() {
   co_return std::clamp(context_->detector.NextWake(), now + Duration(1000), latest) - now;
 }
 
+void Probes::MeasureDebt() {
+  const ShardEnv& env = context_->env;
+  const TimePoint now = env.clock->Now();
+  if (now < measures_debt_at_) return;
+  measures_debt_at_ = now + std::chrono::milliseconds(500);
+  debt_.Observe(now, env.storage->compaction_debt());
+  OnDebtLevel(context_, context_->self_id(), debt_.level());
+  env.metrics
+      ->gauge("dynamo_storage_debt_level", "From 0 to 32: how much writers are slowed down for this node's compactions")
+      .Set(debt_.level());
+}
+
 // Nodes choose the owner that runs a key's commands by these flags. Probes alone would take a second for each member to
 // spread them, and for so long two owners would run the commands.
 void Probes::AnnounceHealth() {
   peer::Request request;
   ReportHealth(*context_, request.mutable_ping());
   const peer::Ping& ping = request.ping();
-  const Health health{ping.refuses_writes(), ping.disk_full(), ping.clock_wrong(), ping.reserve_level()};
+  const Health health{ping.refuses_writes(), ping.disk_full(), ping.clock_wrong(), ping.reserve_level(),
+                      ping.debt_level()};
   const std::vector<NodeId>& up = context_->up_peers();
   if (health == announced_ && up == told_) return;
   if (std::exchange(announced_, health) != health) told_.clear();

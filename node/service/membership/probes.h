@@ -39,10 +39,11 @@ class Probes {
 
  private:
   Async<Result<Duration>> Tick();
-  using Health = std::tuple<bool, bool, bool, uint32_t>;
+  using Health = std::tuple<bool, bool, bool, uint32_t, DebtLevel>;
 
   // Tells the state of this node's disk and clock to each member that is up and may not know it.
   void AnnounceHealth();
+  void MeasureDebt();
   void NoteFullDisks();
   void Perform(const DetectorActions& actions);
   peer::Request PingTo(NodeId to);
@@ -54,6 +55,8 @@ class Probes {
   MembershipContext* context_;
   MemberUpdates* updates_;
   ClockCheck* clocks_;
+  DebtMeter debt_;
+  TimePoint measures_debt_at_ = TimePoint::min();
   Health announced_{};
   std::vector<NodeId> told_;               // Up since they were sent `announced_`.
   std::map<NodeId, TimePoint> last_full_;  // When the disk of each node was last known to be full.

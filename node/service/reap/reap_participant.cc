@@ -114,7 +114,6 @@ bool ReapParticipant::HasSharedKeys(const ReapItems& items) const {
 }
 
 Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapItems& items) {
-  Storage* storage = shard_->env.storage;
   std::vector<uint32_t> differing;
   uint64_t bytes = 0;
   uint32_t index = 0;
@@ -124,7 +123,7 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapIt
     if (key && groups_->Has((*key)->key.type) && !co_await groups_->MayReap(*key)) {
       differing.push_back(index);
     } else if (!known || !*known || (*known)->digest != object.digest) {
-      const auto stored = co_await storage->Get(ColumnFamily::kObjects, object.storage_key);
+      const auto stored = co_await shard_->objects.Get(object.storage_key);
       const std::string_view encoded = stored && *stored ? std::string_view(**stored) : std::string_view();
       if (!stored || DigestOf(encoded) != object.digest) differing.push_back(index);
       bytes += encoded.size();
@@ -132,7 +131,7 @@ Async<Result<std::vector<uint32_t>>> ReapParticipant::FindDiffering(const ReapIt
     ++index;
   }
   for (const EntriesToPrune& vector : items.vectors) {
-    const auto stored = co_await storage->Get(ColumnFamily::kObjects, vector.storage_key);
+    const auto stored = co_await shard_->objects.Get(vector.storage_key);
     const auto object = stored && *stored ? DecodeObjectOrHead(**stored) : Result<Object>(Object());
     for (const Dot& entry : vector.entries.entries()) {
       if (!object || !HasDead(*object, entry)) differing.push_back(index);

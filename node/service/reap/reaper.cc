@@ -263,7 +263,7 @@ void Reaper::KeepListed(const PlacedKey& key, Reapable list) {
 Async<Result<Reaper::Found>> Reaper::Find(std::span<const KeyPtr>* keys) {
   std::vector<Bytes> names;
   for (const KeyPtr& key : keys->first(std::min(keys->size(), kFindItems))) names.push_back(key->storage_key);
-  const auto values = co_await ReadSome(shard_->env.storage, ColumnFamily::kObjects, std::move(names), kRoundBytes);
+  const auto values = co_await ReadSome(shard_->objects.many(), std::move(names), kRoundBytes);
   if (!values) co_return Fail(values.error());
   Found found;
   uint64_t bytes = 0;

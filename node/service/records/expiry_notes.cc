@@ -61,6 +61,16 @@ uint64_t ExpiryOfItem(const PlacedKey& key, std::string_view object) {
   return FirstValueIn(object).and_then(table::DecodeStoredItem).value_or(table::StoredItem()).expiry_seconds;
 }
 
+// 0: never.
+uint64_t DueSecondOf(const PlacedKey& key, std::string_view object, WallMicros now) {
+  if (IsOrdered(key.key)) return ExpiryOfItem(key, object);
+  // To decode large siblings takes longer than to store them.
+  if (redis::IsRedisKey(key.key) && redis::HasLargeSiblings(object)) return now / kSecondUs;
+  const std::optional<StoredKey> stored = StoredKeyOf(key, object, /*now=*/0);
+  if (!stored) return 0;
+  return stored->has_siblings ? now / kSecondUs : stored->state.expires_at() / kSecondMs;
+}
+
 }  // namespace
 
 NotesPlace NotesOfIndex(const Bytes& index_prefix) { return {ColumnFamily::kNames, index_prefix + '\0'}; }
@@ -69,21 +79,19 @@ NotesPlace NotesOfEarlierReleases() { return {ColumnFamily::kMeta, "expiry/"}; }
 
 std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& key, std::string_view object,
                                   WallMicros now) {
-  uint64_t expiry = now / kSecondUs;
-  const bool is_item = IsOrdered(key.key);
-  if (is_item) expiry = ExpiryOfItem(key, object);
-  // To decode large siblings takes longer than to store them.
-  if (!is_item && (!redis::IsRedisKey(key.key) || !redis::HasLargeSiblings(object))) {
-    const std::optional<StoredKey> stored = StoredKeyOf(key, object, /*now=*/0);
-    if (!stored) return std::nullopt;
-    if (!stored->has_siblings) expiry = stored->state.expires_at() / kSecondMs;
-  }
+  const uint64_t expiry = DueSecondOf(key, object, now);
   if (expiry == 0) return std::nullopt;
   const uint64_t left = now / kSecondUs < kRightTimeMin ? 0 : expiry - std::min(expiry, now / kSecondUs);
-  const uint64_t step = std::clamp(std::bit_floor(left / 8), kStepMin, is_item ? kStepOfItemsMax : UINT64_MAX);
+  const uint64_t step =
+      std::clamp(std::bit_floor(left / 8), kStepMin, IsOrdered(key.key) ? kStepOfItemsMax : UINT64_MAX);
   NotesPlace place = NotesOfIndex(index_prefix);
   ByteWriter(&place.prefix).U64((expiry / step + 1) * step);
   return WriteOp{WriteOp::Kind::kPut, place.family, place.prefix + key.storage_key, {}};
+}
+
+bool IsNeedlessFor(std::string_view note, const PlacedKey& key, std::string_view object, WallMicros now) {
+  const uint64_t due = DueSecondOf(key, object, now);
+  return due == 0 || ByteReader(note).U64() <= due;
 }
 
 WallMicros TimeOfExpiryNote(std::string_view note) { return ByteReader(note).U64() * kSecondUs; }

@@ -26,6 +26,9 @@ NotesPlace NotesOfEarlierReleases();
 std::optional<WriteOp> ExpiryNote(const Bytes& index_prefix, const PlacedKey& key, std::string_view object,
                                   WallMicros now);
 
+// Whether the encoded object needs no note at this time: it never expires, or has a later note.
+bool IsNeedlessFor(std::string_view note, const PlacedKey& key, std::string_view object, WallMicros now);
+
 // When a note is due.
 WallMicros TimeOfExpiryNote(std::string_view note);
 // The storage key of the object that it is for.
@@ -42,6 +45,8 @@ class NotesScan {
 
   // The next notes, without the prefix; none only at the end. Never kCorrupt.
   Async<Result<std::vector<Bytes>>> Next();
+  // The key from which the next page is read.
+  Bytes next_begin() const { return place_.prefix + begin_; }
   // The operation that deletes one of them.
   WriteOp Deletion(std::string_view note) const;
   // The operation that stores one of them a second later, where no write of its object stores a note.

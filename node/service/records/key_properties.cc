@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/prefix.h"
 #include "node/core/consistent/receipt.h"
 #include "node/core/crdt/crdt_codec.h"
 #include "node/core/redis/key_name.h"
@@ -11,6 +12,7 @@
 #include "node/core/redis/large_key.h"
 #include "node/core/table/layout.h"
 #include "node/core/values/encoded_value.h"
+#include "node/core/values/stub.h"
 #include "node/core/version/allow_mult.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/records/expiry_notes.h"
@@ -83,10 +85,25 @@ bool IsReadOnce(const ObjectKey& key) {
   return kind == table::BucketKind::kFeeds || (kind == table::BucketKind::kOutbox && key.key.size() > kPrefixBits / 8);
 }
 
-bool IsFloorOfEntries(const ObjectKey& key) {
+bool MayHaveStub(std::string_view storage_key) {
+  const std::string_view name = storage_key.substr(std::min(storage_key.size(), kHash128Bytes));
+  const std::optional<std::string_view> bucket = BucketWithIdIn(name);
+  if (!bucket) return false;
+  const table::BucketKind kind = table::KindOf(*bucket);
+  if (!table::IsDroppable(kind) && kind != table::BucketKind::kStream) return false;
+  return !table::IsWholeCollection(*bucket, name.substr(kNameOfBucketWithIdBytes));
+}
+
+bool MayExpire(const ObjectKey& key) {
+  return table::KindOf(key.bucket) == table::BucketKind::kItems || redis::IsRedisKey(key);
+}
+
+std::optional<consistent::Range> EntriesOfFloor(const ObjectKey& key) {
+  if (!IsOrdered(key) || key.key.size() != kPrefixBits / 8) return std::nullopt;
   const table::BucketKind kind = table::KindOf(key.bucket);
-  return IsOrdered(key) && (kind == table::BucketKind::kStream || kind == table::BucketKind::kOutbox) &&
-         key.key.size() == kPrefixBits / 8;
+  if (table::IsDroppable(kind)) return consistent::Range{key.bucket}.Within(PartitionIn(key.bucket, key.key));
+  if (kind != table::BucketKind::kStream && kind != table::BucketKind::kOutbox) return std::nullopt;
+  return consistent::Range{key.bucket, key.key + '\0', EndOfPrefix(key.key)};
 }
 
 bool MayHideValue(const ShardContext& shard, const ObjectKey& key) {
@@ -107,6 +124,7 @@ Object AsShown(const ShardContext& shard, const ObjectKey& key, Object object) {
 }
 
 Reapable ReapableOf(const ShardContext& shard, const ObjectKey& key, std::string_view stored) {
+  if (DecodeStub(stored)) return Reapable::kNo;
   if (IsCrdt(stored)) return HasValue(stored) ? Reapable::kNo : Reapable::kNow;
   if (key.bucket == consistent::kReceiptBucket) {
     const NodeId sender = consistent::SenderOfReceipt({key.bucket, key.key});

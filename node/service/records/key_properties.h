@@ -4,6 +4,7 @@
 #include <optional>
 #include <string_view>
 
+#include "node/core/consistent/range.h"
 #include "node/core/version/dot_set.h"
 #include "node/env/handler/request_handler.h"
 #include "node/service/base/shard_context.h"
@@ -33,10 +34,15 @@ bool IsBackedUp(const ObjectKey& key);
 bool IsReadInRanges(const ObjectKey& key);
 // For a key in an ordered bucket. False: only a walk through the whole bucket reads it together with other keys.
 bool IsReadWithNeighbours(const ObjectKey& key);
+// Whether `objects` may have only a stub under this storage key.
+bool MayHaveStub(std::string_view storage_key);
+// Whether the key's objects may have notes of expiry.
+bool MayExpire(const ObjectKey& key);
 // For a key in an ordered bucket. At most one owner reads the value before it is deleted, so no copy of it pays.
 bool IsReadOnce(const ObjectKey& key);
-// Whether the object has the floor of an outbox or of a stream's shard. The keys of the entries begin with its key.
-bool IsFloorOfEntries(const ObjectKey& key);
+// The keys that owners delete once the object is a tombstone. nullopt: the object is not the floor of an outbox, of a
+// stream's shard, or of a partition of a table or an index.
+std::optional<consistent::Range> EntriesOfFloor(const ObjectKey& key);
 
 // ---- Listings and reaping go by what a read shows, not by what is stored: a key may have expired, and without
 // allow_mult a tombstone hides the earlier values beside it.

@@ -31,7 +31,7 @@ Async<Status> RaiseGenerations(LocalShard* shard, const std::vector<SentObject>&
 // What this node stores under a locked key, perhaps without the digest. nullopt: Replica::Merge has to read it.
 std::optional<ObjectSummary> TrySummary(LocalShard* shard, const PlacedKey& key) {
   if (std::optional<ObjectSummary> known = shard->store.Cached(key.position)) return known;
-  const auto stored = shard->env.storage->TryGet(ColumnFamily::kObjects, key.storage_key);
+  const auto stored = shard->objects.TryGet(key.storage_key);
   if (!stored || !*stored) return std::nullopt;
   if (!**stored) return ObjectSummary();
   const Bytes& object = ***stored;

@@ -79,7 +79,7 @@ Async<std::vector<Removal>> HintWriter::DropHints(std::vector<DeliveredHint> hin
     const std::vector<Hint> existing{{hint.key->storage_key, hint.owner, hint.digest, std::move(**value)}};
     changes.emplace_back(locked[index], shard_->hints.Remove(hint.owner, hint.digest, existing));
   };
-  const Status read = co_await ReadSorted(shard_->env.storage, ColumnFamily::kHints, std::move(entries),
+  const Status read = co_await ReadSorted(StoredIn(shard_->env.storage, ColumnFamily::kHints), std::move(entries),
                                           shard_->config->hint_batch_bytes, remove);
   LocalStore::Batch batch;
   for (auto& [i, change] : changes) {

@@ -13,6 +13,7 @@
 #include "node/service/replica/read_batches.h"
 #include "node/service/replica/replica.h"
 #include "node/service/replica/shard_clock.h"
+#include "node/service/replica/stubs/object_reader.h"
 #include "node/service/replica/write_batches.h"
 
 namespace dynamo {
@@ -39,6 +40,7 @@ class LocalShard : public ShardContext {
   HintStore hints{this};
   ReapGenerations generations{this, &hints};
   KeyIndex key_index{this};
+  ObjectReader objects{this, &key_index};
   Journal journal{this};
   LostObjects lost_objects{this};
   LocalStore store{this};

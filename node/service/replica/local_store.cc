@@ -10,6 +10,7 @@
 #include "node/service/records/expiry_notes.h"
 #include "node/service/records/headless_records.h"
 #include "node/service/replica/local_shard.h"
+#include "node/service/replica/stubs/conversion.h"
 
 namespace dynamo {
 
@@ -23,6 +24,7 @@ void LocalStore::StartBackgroundWork() {
   // A new key index follows every loss of a table, which may have held heads.
   const auto prepare = [this](PartitionId partition) { return DeleteHeadlessRecords(shard_, &locks_, partition); };
   shard_->env.scope->Spawn(shard_->key_index.Run(prepare));
+  shard_->env.scope->Spawn(ConvertToStubs(shard_));
   shard_->env.scope->Spawn(records_.Resume());
 }
 
@@ -52,7 +54,7 @@ std::optional<Result<Bytes>> LocalStore::TryGet(const PlacedKey& key) {
   if (const auto known = cache_.Read(key.position)) {
     return Result<Bytes>(known->object == nullptr ? Bytes() : *known->object);
   }
-  auto found = shard_->env.storage->TryGet(ColumnFamily::kObjects, key.storage_key);
+  auto found = shard_->objects.TryGet(key.storage_key);
   if (!found) return std::nullopt;
   Result<Bytes> stored = OnRead(key, *std::move(found));
   // The caller finds damage when it decodes the object.
@@ -63,13 +65,13 @@ std::optional<Result<Bytes>> LocalStore::TryGet(const PlacedKey& key) {
 
 std::optional<Result<ObjectCache::Found>> LocalStore::TryLoad(const PlacedKey& key) {
   if (std::optional<ObjectCache::Found> known = cache_.Read(key.position)) return *std::move(known);
-  auto found = shard_->env.storage->TryGet(ColumnFamily::kObjects, key.storage_key);
+  auto found = shard_->objects.TryGet(key.storage_key);
   if (!found) return std::nullopt;
   return Load(key, OnRead(key, *std::move(found)), /*may_cache=*/true);
 }
 
 Async<Result<ObjectCache::Found>> LocalStore::LoadSmall(KeyPtr key) {
-  auto found = co_await shard_->env.storage->GetSmall(ColumnFamily::kObjects, key->storage_key);
+  auto found = co_await shard_->objects.GetSmall(key->storage_key);
   if (!found && found.error().code == Errc::kTooLarge) co_return Fail(std::move(found.error()));
   co_return Load(*key, OnRead(*key, std::move(found)), /*may_cache=*/false);
 }
@@ -96,9 +98,8 @@ Result<Bytes> LocalStore::OnRead(const PlacedKey& key, Result<std::optional<Byte
 }
 
 Async<Result<Bytes>> LocalStore::Get(KeyPtr key) {
-  Storage* storage = shard_->env.storage;
-  auto found = storage->TryGet(ColumnFamily::kObjects, key->storage_key);
-  if (!found) found = co_await storage->Get(ColumnFamily::kObjects, key->storage_key);
+  auto found = shard_->objects.TryGet(key->storage_key);
+  if (!found) found = co_await shard_->objects.Get(key->storage_key);
   co_return OnRead(*key, *std::move(found));
 }
 
@@ -140,11 +141,11 @@ void LocalStore::OnReadFailed(const PlacedKey& key, const Error& error) {
 
 Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::optional<ValuePresence> change) {
   CheckLocked(*key);
-  // Listings read the key index. The key's name is added or removed in the batch of the object.
-  if (change) shard_->key_index.OnWrite(*key, *change, &ops);
   if (writing_) writing_(*key, ops);
   Bytes notes;
   if (change) shard_->journal.Note(*key, ops, &notes);
+  // This comes last, because it may replace the object by a stub.
+  if (change) shard_->key_index.OnWrite(*key, *change, &ops);
   shard_->journal.AddToTail(notes, &ops);
   // A write that a nearly full disk accepts does not show that there is space again.
   const bool needs_space = !read_only_ || SpaceNeedOf(ops) == SpaceNeed::kNewData;

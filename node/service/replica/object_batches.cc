@@ -79,7 +79,6 @@ Async<std::vector<Status>> StoreHere(LocalShard* shard, std::vector<SentObject> 
 }
 
 Async<Result<std::vector<bool>>> AreAbsentHere(LocalShard* shard, std::vector<KeyPtr> keys) {
-  Storage* storage = shard->env.storage;
   std::vector<bool> absent(keys.size());
   std::vector<size_t> on_disk;
   std::vector<Bytes> to_read;
@@ -96,8 +95,8 @@ Async<Result<std::vector<bool>>> AreAbsentHere(LocalShard* shard, std::vector<Ke
   const auto look = [&](size_t index, const Result<std::optional<Bytes>>& value) {
     absent[on_disk[index]] = value && !*value;
   };
-  const Status read = co_await ReadSorted(storage, ColumnFamily::kObjects, std::move(to_read),
-                                          shard->config->background_page_bytes, look);
+  const Status read =
+      co_await ReadSorted(shard->objects.many(), std::move(to_read), shard->config->background_page_bytes, look);
   if (!read) co_return Fail(read.error());
   co_return absent;
 }

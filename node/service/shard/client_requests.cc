@@ -22,6 +22,13 @@ void AtLeastOne(std::optional<QuorumValue>* quorum) {
   if (*quorum) AtLeastOne(&**quorum);
 }
 
+// These return nullopt for a request that writes nothing.
+std::optional<size_t> WrittenBytesOf(const GetRequest& /*request*/) { return std::nullopt; }
+std::optional<size_t> WrittenBytesOf(const FetchRequest& /*request*/) { return std::nullopt; }
+std::optional<size_t> WrittenBytesOf(const PutRequest& request) { return request.content.value.size(); }
+std::optional<size_t> WrittenBytesOf(const DeleteRequest& /*request*/) { return 0; }
+std::optional<size_t> WrittenBytesOf(const UpdateRequest& /*request*/) { return 0; }
+
 }  // namespace
 
 Result<TimePoint> ClientRequests::DeadlineOf(const std::optional<Duration>& timeout) const {
@@ -53,8 +60,13 @@ Async<Reply> ClientRequests::Dispatch(Request request) {
   const Result<Routed> routed = ValidateAndRoute(request.key, request.options.timeout);
   if (!routed) co_return Fail(routed.error());
   const auto& [key, origin, key_shard] = *routed;
+  ShardContext& here = shard_->context();
+  if (const auto bytes = here.HasDebts() ? WrittenBytesOf(request) : std::nullopt;
+      bytes && here.HasType(key->key.type)) {
+    Status turn = co_await here.AwaitCompactions(key->partition, here.NOf(key->key), *bytes, origin.deadline);
+    if (!turn) co_return Fail(std::move(turn.error()));
+  }
   if (key_shard == shard_) co_return co_await key_shard->values().Serve(key, std::move(request), origin);
-  const ShardContext& here = shard_->context();
   auto moved = std::make_shared<Request>(std::move(request));
   ShardWork<Reply> work = [key_shard, moved, key, origin]() -> Async<Reply> {
     return key_shard->values().Serve(key, std::move(*moved), origin);

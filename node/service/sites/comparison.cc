@@ -19,7 +19,7 @@ constexpr int kAttemptsForRefused = 2;
 // Takes the keys that it has read from the front of `keys`. A damaged object comes as an empty value.
 Async<Result<std::vector<KeyValue>>> ReadNextOf(LocalShard* shard, std::span<const Bytes>* keys) {
   const std::span<const Bytes> asked = keys->first(std::min(keys->size(), kComparedKeysAtOnce));
-  auto values = co_await ReadSome(shard->env.storage, ColumnFamily::kObjects, std::vector(asked.begin(), asked.end()),
+  auto values = co_await ReadSome(shard->objects.many(), std::vector(asked.begin(), asked.end()),
                                   shard->config->background_page_bytes);
   if (!values) co_return Fail(std::move(values.error()));
   std::vector<KeyValue> page;

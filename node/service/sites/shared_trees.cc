@@ -138,8 +138,7 @@ Async<Result<peer::SiteLacks>> SharedTrees::OnOffer(peer::SiteOffer offer) {
         (FingerprintOf(keys[place], **stored) != offered.digest() && !IsBeyond(**stored, offered.head())))
       lacks.add_places(static_cast<uint32_t>(place));
   };
-  Status read = co_await ReadSorted(shard_->env.storage, ColumnFamily::kObjects, keys,
-                                    shard_->config->background_page_bytes, compare);
+  Status read = co_await ReadSorted(shard_->objects.many(), keys, shard_->config->background_page_bytes, compare);
   if (read) read = co_await SyncAsOwner(range);
   co_return read.map([&lacks] { return std::move(lacks); });
 }

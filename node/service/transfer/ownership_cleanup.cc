@@ -9,8 +9,8 @@
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/transfer_messages.h"
-#include "node/service/base/range_scan.h"
 #include "node/service/replica/object_batches.h"
+#include "node/service/replica/stubs/object_scan.h"
 
 namespace dynamo {
 namespace {
@@ -139,7 +139,7 @@ Async<bool> OwnershipCleanup::CleanUpPartition(PartitionId partition, Left* left
   written_.clear();
   const uint32_t partitions = shard_->topology().partitions;
   const KeyRange key_range = LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1);
-  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, partitions, key_range);
+  ObjectScan scan(&shard_->objects, key_range, ObjectScan::Shows::kObjects);
   std::vector<KeyValue> read;
   ReapGeneration last_generation = 0;
   const uint64_t left_before = left->objects;

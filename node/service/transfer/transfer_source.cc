@@ -9,8 +9,8 @@
 
 #include "node/core/values/encoded_value.h"
 #include "node/protocol/transfer_messages.h"
-#include "node/service/base/range_scan.h"
 #include "node/service/base/replica_range.h"
+#include "node/service/replica/stubs/object_scan.h"
 
 namespace dynamo {
 namespace {
@@ -73,7 +73,7 @@ Async<Result<peer::TransferChunk>> TransferSource::Get(NodeId from, peer::Transf
 Async<Result<peer::TransferChunk>> TransferSource::ReadChunk(peer::TransferGet get, KeyRange key_range) {
   const size_t max_bytes = std::min(BytesAskedFor(get), clients_wait_ ? kBytesAmongClients : SIZE_MAX);
   const ReapGeneration reap_generation = shard_->generations.Of(get.range().partition());
-  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, shard_->topology().partitions, std::move(key_range));
+  ObjectScan scan(&shard_->objects, std::move(key_range), ObjectScan::Shows::kObjects);
   auto stored = co_await scan.Next(kChunkObjectsMax, max_bytes);
   if (!stored) co_return Fail(std::move(stored.error()));
   // The asking node gets what is left out from the other owners.

@@ -7,8 +7,8 @@
 
 #include "node/core/antientropy/hash_tree.h"
 #include "node/core/values/encoded_value.h"
-#include "node/service/base/range_scan.h"
 #include "node/service/base/sorted_reads.h"
+#include "node/service/replica/stubs/object_scan.h"
 
 namespace dynamo {
 
@@ -55,16 +55,17 @@ Async<Status> UnownedProofs::CompareObjects(std::vector<LeafEntry> entries, peer
     const bool has_it = stored && *stored && DigestOf(**stored) == entries[index].digest;
     if (!has_it) proved->add_lacking(static_cast<uint32_t>(index));
   };
-  co_return co_await ReadSorted(shard_->env.storage, ColumnFamily::kObjects, std::move(keys),
-                                shard_->config->background_page_bytes, compare);
+  co_return co_await ReadSorted(shard_->objects.many(), std::move(keys), shard_->config->background_page_bytes,
+                                compare);
 }
 
 // This node may have far more under the leaves than the asking one. Leaves that it does not reach count as lacking.
 Async<Status> UnownedProofs::CompareLeaves(ReplicaRange range, LeafHashes leaves, peer::UnownedProved* proved) {
   const uint32_t partitions = shard_->topology().partitions;
   const size_t page_bytes = shard_->config->transfer_chunk_bytes;
-  RangeScan scan(shard_->env.storage, ColumnFamily::kObjects, partitions,
-                 LeafKeyRange(range.partition, partitions, leaves.front().first, leaves.back().first));
+  ObjectScan scan(&shard_->objects,
+                  LeafKeyRange(range.partition, partitions, leaves.front().first, leaves.back().first),
+                  ObjectScan::Shows::kDigests);
   constexpr int kPagesMax = 4;
   std::map<LeafIndex, LeafHash> here;
   for (int pages = 0; pages < kPagesMax && !scan.at_end(); ++pages) {
@@ -72,7 +73,7 @@ Async<Status> UnownedProofs::CompareLeaves(ReplicaRange range, LeafHashes leaves
     if (!page) co_return Fail(page.error());
     for (const KeyValue& stored : *page) {
       const Result<ObjectKey> key = ParseStorageKey(stored.key);
-      if (!key || shard_->NOf(*key) != range.n_val || !DecodeValueHeader(stored.value)) continue;
+      if (!key || shard_->NOf(*key) != range.n_val || !IsIntact(stored.value)) continue;
       here[LeafOfStorageKey(stored.key, partitions)].Add(stored.key, DigestOf(stored.value));
     }
     co_await shard_->background_admission.Spend(BytesOf(*page), Urgency::kAwaited);

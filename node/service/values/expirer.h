@@ -11,6 +11,7 @@
 #include "node/env/async/job.h"
 #include "node/service/reap/reaper.h"
 #include "node/service/records/expiry_notes.h"
+#include "node/service/values/note_sweep.h"
 #include "node/service/values/redis/command_requests.h"
 #include "node/service/values/table/tables.h"
 
@@ -23,7 +24,10 @@ class Expirer {
       : shard_(shard), commands_(commands), tables_(tables), reaper_(reaper) {}
 
   // Call it once the shard serves.
-  void Start() { job_.Wake(kInterval); }
+  void Start() {
+    job_.Wake(kInterval);
+    sweep_.Start();
+  }
 
  private:
   static constexpr Duration kInterval = std::chrono::seconds(5);
@@ -68,6 +72,7 @@ class Expirer {
   size_t waiting_ = 0;
   TimePoint all_read_at_;
   WallMicros read_through_ = 0;
+  NoteSweep sweep_{shard_};
   Job job_{shard_->env, [this] { return Turn(); }};
 };
 

@@ -2,10 +2,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
+#include <utility>
 
 #include "node/service/membership/volume_check.h"
 #include "tests/sim/cluster/chaos.h"
+#include "tests/sim/names.h"
 
 namespace dynamo::sim {
 namespace {
@@ -99,17 +102,19 @@ void Chaos::Rot() {
   // Without anti-entropy a set that has lost elements is not repaired.
   const bool repairs = cluster_->config().service.anti_entropy_interval > Duration(0);
   if (repairs && !disk.durable(ColumnFamily::kElements).empty() && rng_.Chance(0.3)) family = ColumnFamily::kElements;
-  const SimDisk::Family& stored = disk.durable(family);
+  const SimDisk::Family& names = disk.durable(ColumnFamily::kNames);
+  const auto [first_copy, end_of_copies] = RangeOfCopies(disk);
+  const SimDisk::Family copies(names.lower_bound(first_copy), names.lower_bound(end_of_copies));
+  if (repairs && !copies.empty() && rng_.Chance(0.4)) family = ColumnFamily::kNames;
+  const SimDisk::Family& stored = family == ColumnFamily::kNames ? copies : disk.durable(family);
   if (stored.empty()) return;
   const uint64_t first = rng_.Below(stored.size());
   const uint64_t last = first + rng_.Below(std::min(stored.size() - first, 1 + stored.size() / 4));
   const Bytes begin = std::next(stored.begin(), static_cast<ptrdiff_t>(first))->first;
   const Bytes end = std::next(stored.begin(), static_cast<ptrdiff_t>(last))->first + '\0';
+  constexpr std::array<const char*, kColumnFamilies> kWhat{"objects", "hints", "", "elements", "copies"};
   Say(fmt::format("{} of {} {} are in a rotten block on the disk of node {}", last - first + 1, stored.size(),
-                  family == ColumnFamily::kHints      ? "hints"
-                  : family == ColumnFamily::kElements ? "elements"
-                                                      : "objects",
-                  index));
+                  kWhat.at(std::to_underlying(family)), index));
   disk.Rot(family, begin, end);
   ++cluster_->faults()[FaultKind::kRot];
 }

@@ -79,6 +79,8 @@ class SimNode {
   const std::string& listens_at() const { return listens_at_; }
   void ListenAt(std::string address) { listens_at_ = std::move(address); }
   // The node has another address from its next start on, and does not use a name for it.
+  // From its next start the node reports this version of the protocol.
+  void UpgradeTo(uint32_t protocol_version) { config_.service.self.protocol_version = protocol_version; }
   void MoveTo(const std::string& address) { config_.service.self.peer_address = listens_at_ = address; }
   SimDisk& disk() { return disk_; }
   // How far the wall clock is ahead, now and after later starts.

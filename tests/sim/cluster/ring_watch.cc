@@ -17,6 +17,7 @@
 #include "node/core/values/key_text.h"
 #include "node/core/version/object.h"
 #include "node/service/values/table/table_calls.h"
+#include "tests/sim/names.h"
 
 namespace dynamo::sim {
 namespace {
@@ -32,15 +33,10 @@ std::vector<NodeId> OwnersOf(const Topology& topology, const Bytes& storage_key)
   return WalkRing(topology, partition, NOf(topology, storage_key)).owners;
 }
 
-const Bytes* Find(const SimDisk::Family& objects, const Bytes& key) {
-  const auto found = objects.find(key);
-  return found == objects.end() ? nullptr : &found->second;
-}
-
 // Whether the disk has everything in `dropped`. With reaping, an owner may have cut entries without a sibling from the
 // version vector.
 bool HasAllOf(const SimDisk& disk, const Bytes& key, const Bytes& dropped, bool reaps) {
-  const Bytes* stored = Find(disk.durable(ColumnFamily::kObjects), key);
+  const Bytes* stored = ObjectOn(disk, key, Medium::kDurable);
   if (IsCrdt(dropped)) return !CheckCrdt(dropped) || (stored != nullptr && HasSeen(SeenOf(*stored), SeenOf(dropped)));
   const auto theirs = stored == nullptr ? Fail(Errc::kNotOwner, "nothing") : DecodeValueHeader(*stored);
   const Result<Object> ours = redis::DecodeStored(dropped);
@@ -79,16 +75,19 @@ bool MayBeReaped(SimCluster& cluster, const Bytes& dropped) {
   return head ? head->absent() : object && object->deleted();
 }
 
-// An entry of a feed or a stream that the node's own copy of the floor has passed.
+// An entry of a feed or a stream that the node's own copy of the floor has passed, or a key of a dropped bucket.
 bool IsBelowFloor(const SimDisk& disk, const Topology& topology, const Bytes& storage_key) {
   const Result<ObjectKey> key = ParseStorageKey(storage_key);
   if (!key || key->type != kTablesType) return false;
+  if (table::IsDroppable(table::KindOf(key->bucket))) {
+    const ObjectKey floor{kTablesType, key->bucket, FirstKeyIn(key->bucket, PartitionIn(key->bucket, key->key))};
+    return *key != floor && ObjectOn(disk, StorageKeyOf(floor, topology.ring_seed)) != nullptr;
+  }
   const bool is_of_feed = table::KindOf(key->bucket) == table::BucketKind::kFeeds;
   if (!is_of_feed && table::KindOf(key->bucket) != table::BucketKind::kStream) return false;
   const table::KeyName name = is_of_feed ? table::Layout(topology.partitions).Fence(PartitionIn(key->bucket, key->key))
                                          : table::KeyName{key->bucket, KeyOfPrefix(PrefixOfKey(key->key))};
-  const Bytes* stored = Find(disk.applied(ColumnFamily::kObjects),
-                             StorageKeyOf({kTablesType, name.bucket, name.key}, topology.ring_seed));
+  const Bytes* stored = ObjectOn(disk, StorageKeyOf({kTablesType, name.bucket, name.key}, topology.ring_seed));
   const Result<Bytes> floor = stored == nullptr ? Bytes() : table::ValueOfObject(*stored);
   // A damaged floor was intact when the node read it.
   if (!floor) return true;
@@ -97,9 +96,10 @@ bool IsBelowFloor(const SimDisk& disk, const Topology& topology, const Bytes& st
 }
 
 // A floor is decided, so it also holds for a former owner that has dropped its fence or has an old one.
-bool IsBelowAnyFloorOfItsFeed(SimCluster& cluster, const Topology& topology, const Bytes& storage_key) {
+bool IsBelowFloorOfAnyNode(SimCluster& cluster, const Topology& topology, const Bytes& storage_key) {
   const Result<ObjectKey> key = ParseStorageKey(storage_key);
-  if (!key || table::KindOf(key->bucket) != table::BucketKind::kFeeds) return false;
+  const table::BucketKind kind = key ? table::KindOf(key->bucket) : table::BucketKind::kNone;
+  if (kind != table::BucketKind::kFeeds && !table::IsDroppable(kind)) return false;
   for (size_t i = 0; i < cluster.size(); ++i) {
     if (IsBelowFloor(cluster.node(i).disk(), topology, storage_key)) return true;
   }
@@ -160,7 +160,7 @@ std::vector<std::string> DroppedTooEarly(SimCluster& cluster, size_t index, cons
   for (const WriteOp& op : ops) {
     if (op.kind != WriteOp::Kind::kDelete || op.family != ColumnFamily::kObjects) continue;
     // The object is gone from memory, but still on stable storage.
-    const Bytes* dropped = Find(node.disk().durable(ColumnFamily::kObjects), op.key);
+    const Bytes* dropped = ObjectOn(node.disk(), op.key, Medium::kDurable);
     if (dropped == nullptr || IsBelowFloor(node.disk(), *topology, op.key)) continue;
     const auto owners = OwnersOf(*topology, op.key);
     // Owners drop only what is reaped, and that must not come back (P5).
@@ -168,7 +168,7 @@ std::vector<std::string> DroppedTooEarly(SimCluster& cluster, size_t index, cons
     const auto lacking = OwnerLacking(cluster, *topology, op.key, *dropped);
     // A node that is behind has compared with the owners that it knows. These may have handed the object on.
     if (!lacking || !OwnerLacking(cluster, *cluster.NewestTopology(), op.key, *dropped)) continue;
-    if (IsBelowAnyFloorOfItsFeed(cluster, *topology, op.key)) continue;
+    if (IsBelowFloorOfAnyNode(cluster, *topology, op.key)) continue;
     const Result<ObjectKey> key = ParseStorageKey(op.key);
     wrong.push_back(fmt::format("node {} drops what owner {} lacks of {}", index, *lacking,
                                 key ? ToString(*key) : "a malformed key"));

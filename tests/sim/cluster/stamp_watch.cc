@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/stamp_watch.h"
 
 #include "node/core/table/item/codec.h"
+#include "tests/sim/names.h"
 
 namespace dynamo::sim {
 namespace {
@@ -28,7 +29,7 @@ StampWatch::StampWatch(SiteGroup* group) : group_(group) {
           OnAccepted(site, op.value);
         if (op.family != ColumnFamily::kObjects || op.kind != WriteOp::Kind::kPut) continue;
         const Result<ObjectKey> key = ParseStorageKey(op.key);
-        const Result<Object> object = key && IsOrdered(*key) ? DecodeObject(op.value) : Object();
+        const Result<Object> object = key && IsOrdered(*key) ? DecodeObject(ObjectPutBy(op, ops)) : Object();
         if (object && !object->siblings.empty()) OnStored(site, *key, *object);
       }
     };

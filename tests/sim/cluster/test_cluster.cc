@@ -7,6 +7,7 @@
 #include "node/core/version/object_key.h"
 #include "node/service/journal/journal_recovery.h"
 #include "tests/sim/cluster/ring_watch.h"
+#include "tests/sim/names.h"
 
 namespace dynamo::sim {
 namespace {
@@ -188,6 +189,11 @@ void TestCluster::LoseObjects(size_t index) {
   for (const auto& [key, object] : node(index).disk().applied(ColumnFamily::kObjects)) {
     ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kObjects, key, {}});
   }
+  // A copy is never without its stub, unless the next start knows of a loss.
+  const auto [copies, end_of_copies] = RangeOfCopies(node(index).disk());
+  for (const auto& [key, entry] : node(index).disk().applied(ColumnFamily::kNames)) {
+    if (key >= copies && key < end_of_copies) ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kNames, key, {}});
+  }
   // As with a dropped table, the next start does not trust its journals.
   ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, kJournalLifeKey, {}});
   node(index).disk().Apply(ops);
@@ -207,9 +213,7 @@ std::vector<size_t> TestCluster::WalkOf(const ObjectKey& key) {
 }
 
 const Bytes* TestCluster::StoredAt(size_t index, const ObjectKey& key) {
-  const SimDisk::Family& objects = node(index).disk().applied(ColumnFamily::kObjects);
-  const auto found = objects.find(StorageKey(key));
-  return found == objects.end() ? nullptr : &found->second;
+  return ObjectOn(node(index).disk(), StorageKey(key));
 }
 
 size_t TestCluster::Copies(const ObjectKey& key) {

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include "node/adapter/rocksdb/compaction/index_of_output.h"
+
 namespace dynamo {
 namespace {
 
@@ -11,10 +13,12 @@ using TableList = std::span<const rocksdb::SstFileMetaData>;
 
 class CutAfterKeys final : public rocksdb::SstPartitioner {
  public:
-  explicit CutAfterKeys(std::vector<std::string> last_keys) : last_keys_(std::move(last_keys)) {}
+  CutAfterKeys(std::vector<std::string> last_keys, uint64_t index_bytes_max)
+      : last_keys_(std::move(last_keys)), index_bytes_max_(index_bytes_max) {}
 
   const char* Name() const override { return "CutAfterKeys"; }
   rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest& request) override {
+    if (IndexBytesOfOutput() >= index_bytes_max_) return rocksdb::kRequired;
     const auto next = std::ranges::lower_bound(last_keys_, request.prev_user_key->ToStringView());
     const bool passes_it = next != last_keys_.end() && *next < request.current_user_key->ToStringView();
     return passes_it ? rocksdb::kRequired : rocksdb::kNotRequired;
@@ -23,6 +27,7 @@ class CutAfterKeys final : public rocksdb::SstPartitioner {
 
  private:
   const std::vector<std::string> last_keys_;
+  const uint64_t index_bytes_max_;
 };
 
 TableList TablesAt(const rocksdb::ColumnFamilyMetaData& files, int level) {
@@ -72,8 +77,7 @@ void TableCuts::Set(std::vector<std::string> last_keys) {
 std::unique_ptr<rocksdb::SstPartitioner> TableCuts::CreatePartitioner(
     const rocksdb::SstPartitioner::Context& /*context*/) const {
   const std::lock_guard lock(mutex_);
-  if (last_keys_.empty()) return nullptr;
-  return std::make_unique<CutAfterKeys>(last_keys_);
+  return std::make_unique<CutAfterKeys>(last_keys_, index_bytes_max_);
 }
 
 uint64_t SpaceOfAutomaticCompaction(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family) {

@@ -18,9 +18,12 @@
 
 namespace dynamo {
 
-// The partitioner of all families. It cuts nothing unless it has been given keys. Thread-safe.
+// The partitioner of all families. It ends a table whose index is large, and at the keys that it has been given.
+// Thread-safe.
 class TableCuts final : public rocksdb::SstPartitionerFactory {
  public:
+  explicit TableCuts(uint64_t index_bytes_max = UINT64_MAX) : index_bytes_max_(index_bytes_max) {}
+
   // Compactions that begin from now on end a table after each of these ascending keys.
   void Set(std::vector<std::string> last_keys);
 
@@ -29,6 +32,7 @@ class TableCuts final : public rocksdb::SstPartitionerFactory {
       const rocksdb::SstPartitioner::Context& context) const override;
 
  private:
+  const uint64_t index_bytes_max_;
   mutable std::mutex mutex_;
   std::vector<std::string> last_keys_;
 };

@@ -16,18 +16,19 @@ constexpr uint64_t kCompactedBytesMin = 64u << 10;
 constexpr int kPausesMax = 30;
 // Less is not worth a flush.
 constexpr std::chrono::milliseconds kSlowScansMin{50};
-constexpr std::chrono::seconds kLookAtBlobsEvery{10};
+constexpr std::chrono::seconds kLookForGarbageEvery{10};
 
 }  // namespace
 
 RocksdbCompactor::RocksdbCompactor(Duration pause, Duration review_interval, rocksdb::DB* db,
                                    std::vector<rocksdb::ColumnFamilyHandle*> families, ScarceSpace* scarce,
-                                   const StoreHealth* health, Logger log, Metrics* metrics)
+                                   IdleCompaction* idle, const StoreHealth* health, Logger log, Metrics* metrics)
     : pause_(pause),
       review_interval_(review_interval),
       db_(db),
       families_(std::move(families)),
       scarce_(scarce),
+      idle_(idle),
       health_(health),
       log_(std::move(log)),
       pending_(&metrics->gauge("dynamo_storage_ranges_to_release",
@@ -77,7 +78,7 @@ void RocksdbCompactor::WaitUntilIdle() {
 void RocksdbCompactor::Run() {
   std::unique_lock lock(mutex_);
   Clock::time_point review = Clock::now() + review_interval_;
-  for (Clock::time_point look_at_blobs = Clock::now() + kLookAtBlobsEvery; !stop_;) {
+  for (Clock::time_point look_for_garbage = Clock::now() + kLookForGarbageEvery; !stop_;) {
     const Clock::time_point due = requested_.empty()
                                       ? Clock::time_point::max()
                                       : std::min(last_request_ + pause_, first_request_ + kPausesMax * pause_);
@@ -96,15 +97,16 @@ void RocksdbCompactor::Run() {
       last_scanned_ended_ = Clock::now();
       last_scanned_took_ = last_scanned_ended_ - began;
       changed_.notify_all();
-    } else if (Clock::now() < std::min(due, look_at_blobs)) {
-      changed_.wait_until(lock, std::min({due, look_at_blobs, review}));
+    } else if (Clock::now() < std::min(due, look_for_garbage)) {
+      changed_.wait_until(lock, std::min({due, look_for_garbage, review}));
     } else {
       const Ranges ranges = Clock::now() < due ? Ranges() : std::exchange(requested_, {});
       compacting_ = ranges.size();
       lock.unlock();
       CompactAll(ranges);
-      CollectBlobs();
-      look_at_blobs = Clock::now() + kLookAtBlobsEvery;
+      const bool goes_on = CompactWhileIdle();
+      if (!goes_on) CollectBlobs();
+      look_for_garbage = goes_on ? Clock::now() : Clock::now() + kLookForGarbageEvery;
       lock.lock();
       compacting_ = 0;
       pending_->Set(static_cast<int64_t>(Pending()));
@@ -113,14 +115,28 @@ void RocksdbCompactor::Run() {
   }
 }
 
+// While clients write, each compaction of a range begins with a new table that spans all keys, and so rewrites the
+// whole first level. Neighbouring ranges therefore share a step.
+std::vector<RocksdbCompactor::Range> RocksdbCompactor::StepsFor(const Ranges& ranges) {
+  std::vector<Range> steps;
+  for (const auto& [name, range] : ranges) {
+    if (!IsMostlyDeleted(range)) continue;
+    const bool follows = !steps.empty() && steps.back().family == range.family;
+    if (follows && TableBytesOf({range.family, steps.back().begin, range.end}) <= kBytesOfAManualCompaction) {
+      steps.back().end = std::max(steps.back().end, range.end);
+    } else {
+      steps.push_back(range);
+    }
+  }
+  return steps;
+}
+
 void RocksdbCompactor::CompactAll(const Ranges& ranges) {
   const Clock::time_point began = Clock::now();
   size_t compacted = 0;
-  for (const auto& [name, range] : ranges) {
+  for (const Range& range : StepsFor(ranges)) {
     // ScarceSpace compacts all ranges.
     if (!health_->MayWrite() || scarce_->is_scarce()) return;
-    // An earlier range may have been in the same tables.
-    if (!IsMostlyDeleted(range)) continue;
     if (!Compact(range, {})) return;
     ++compacted;
   }
@@ -137,6 +153,15 @@ void RocksdbCompactor::CompactScanned(const Range& range) {
   Compact(range, options);
 }
 
+bool RocksdbCompactor::CompactWhileIdle() {
+  if (!health_->MayWrite() || scarce_->is_scarce()) return false;
+  const std::optional<IdleCompaction::Step> step = idle_->Next(Clock::now());
+  rocksdb::CompactRangeOptions options;
+  // For the tables of release 0.3.0 in the last level.
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  return step && Compact({step->family, step->begin, step->end}, options);
+}
+
 void RocksdbCompactor::CollectBlobs() {
   for (rocksdb::ColumnFamilyHandle* family : families_) {
     if (!health_->MayWrite() || !FamilyFiles::Of(db_, family).NeedCollection()) continue;
@@ -150,13 +175,21 @@ void RocksdbCompactor::CollectBlobs() {
   }
 }
 
-bool RocksdbCompactor::Compact(const Range& range, const rocksdb::CompactRangeOptions& options) {
+bool RocksdbCompactor::Compact(const Range& range, rocksdb::CompactRangeOptions options) {
+  // Otherwise RocksDB 7 lets level 0 grow meanwhile.
+  options.exclusive_manual_compaction = false;
   const rocksdb::Slice begin(range.begin), end(range.end);
   const rocksdb::Status status = end.empty() ? db_->CompactRange(options, range.family, nullptr, nullptr)
                                              : db_->CompactRange(options, range.family, &begin, &end);
   if (!status.ok() && !status.IsShutdownInProgress() && !status.IsManualCompactionPaused())
     log_.Warn("space_not_released error={}", Quoted(status.ToString()));
   return status.ok();
+}
+
+uint64_t RocksdbCompactor::TableBytesOf(const Range& range) {
+  const rocksdb::Range keys(range.begin, range.end);
+  uint64_t bytes = 0;
+  return db_->GetApproximateSizes(range.family, &keys, 1, &bytes).ok() ? bytes : 0;
 }
 
 // RocksDB knows the size of a range in tables only, so blobs are taken to be spread as the tables are.
@@ -166,9 +199,7 @@ bool RocksdbCompactor::IsMostlyDeleted(const Range& range) {
   const uint64_t blob_bytes = files.blob_bytes - files.garbage_bytes;
   // Such tables say little about the blobs, and cost little to rewrite.
   if (blob_bytes > kBlobBytesPerTableByteMax * files.table_bytes) return true;
-  const rocksdb::Range keys(range.begin, range.end);
-  uint64_t bytes = 0;
-  if (!db_->GetApproximateSizes(range.family, &keys, 1, &bytes).ok()) return false;
+  uint64_t bytes = TableBytesOf(range);
   bytes += bytes * (blob_bytes / std::max<uint64_t>(files.table_bytes, 1));
   return bytes >= std::max(kCompactedBytesMin, 2 * range.live_bytes);
 }

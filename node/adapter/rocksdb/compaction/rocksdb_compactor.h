@@ -1,6 +1,7 @@
 // The thread that compacts key ranges whose content was deleted. RocksDB compacts when levels grow, and deletions are
 // small: by itself it would keep the deleted data until as much is written again, and scans would pass over the
-// deletions for as long. The thread also collects the garbage of blob files, and works for ScarceSpace.
+// deletions for as long. The thread also collects the garbage of blob files, and works for ScarceSpace and
+// IdleCompaction.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -19,6 +20,7 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/base/time.h"
+#include "node/adapter/rocksdb/compaction/idle_compaction.h"
 #include "node/adapter/rocksdb/compaction/scarce_space.h"
 #include "node/adapter/rocksdb/rocksdb_health.h"
 
@@ -37,8 +39,8 @@ class RocksdbCompactor {
   // Begins once no request has come for `pause`, since one flush and one pass over a table then serve many ranges. The
   // pointers outlive this.
   RocksdbCompactor(Duration pause, Duration review_interval, rocksdb::DB* db,
-                   std::vector<rocksdb::ColumnFamilyHandle*> families, ScarceSpace* scarce, const StoreHealth* health,
-                   Logger log, Metrics* metrics);
+                   std::vector<rocksdb::ColumnFamilyHandle*> families, ScarceSpace* scarce, IdleCompaction* idle,
+                   const StoreHealth* health, Logger log, Metrics* metrics);
   // Ends all background work of the database.
   ~RocksdbCompactor();
   RocksdbCompactor(const RocksdbCompactor&) = delete;
@@ -59,16 +61,23 @@ class RocksdbCompactor {
   void Run();
   size_t Pending() const { return requested_.size() + compacting_; }
   void CompactAll(const Ranges& ranges);
+  // Of the ranges that are mostly deleted.
+  std::vector<Range> StepsFor(const Ranges& ranges);
   void CompactScanned(const Range& range);
+  // False: there was no step.
+  bool CompactWhileIdle();
   void CollectBlobs();
   // False: it has failed, or the store is stopping.
-  bool Compact(const Range& range, const rocksdb::CompactRangeOptions& options);
+  bool Compact(const Range& range, rocksdb::CompactRangeOptions options);
+  // 0: unknown.
+  uint64_t TableBytesOf(const Range& range);
   bool IsMostlyDeleted(const Range& range);
 
   const Duration pause_, review_interval_;
   rocksdb::DB* const db_;
   const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   ScarceSpace* const scarce_;
+  IdleCompaction* const idle_;
   const StoreHealth* const health_;
   const Logger log_;
   Gauge* const pending_;

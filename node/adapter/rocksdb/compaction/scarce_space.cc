@@ -46,8 +46,8 @@ void ScarceSpace::SetAutomaticCompactions() const {
 }
 
 void ScarceSpace::Review() {
-  if (const bool was_scarce = std::exchange(is_scarce_, IsScarceNow()); was_scarce != is_scarce_) {
-    log_.Info("storage_space_scarce={}", is_scarce_);
+  if (const bool was_scarce = is_scarce_.exchange(IsScarceNow()); was_scarce != is_scarce_) {
+    log_.Info("storage_space_scarce={}", is_scarce());
     SetAutomaticCompactions();
   }
   const bool is_full = health_->low_on_space();

@@ -35,7 +35,7 @@ class ScarceSpace {
 
   // Call it every second. It returns when the compactions that are due have ended.
   void Review();
-  // RocksDB's own compactions are off, and no other one without a bound may run.
+  // RocksDB's own compactions are off, and no other one without a bound may run. Thread-safe.
   bool is_scarce() const { return is_scarce_; }
   // Thread-safe.
   void OnDeletion() { has_garbage_ = true; }
@@ -57,7 +57,7 @@ class ScarceSpace {
   TableCuts* const cuts_;
   const StoreHealth* const health_;
   const Logger log_;
-  bool is_scarce_;
+  std::atomic<bool> is_scarce_;
   // Something may have been deleted or replaced since the last compaction on a full disk.
   std::atomic<bool> has_garbage_ = true;
   Clock::time_point rests_until_;

@@ -68,7 +68,13 @@ function activityView(_, changed) {
   ];
 }
 
-function indexesView(table) {
+/** Null until the nodes have written the part to their files. */
+function diskText(disk, part, index = '') {
+  const found = disk?.parts.find((one) => one.part === part && one.index === index);
+  return found ? `${bytes(found.bytes)} on all nodes, up to ${bytes(found.bytesMax)} on one` : null;
+}
+
+function indexesView(table, disk) {
   const row = (index) => {
     const { ProjectionType, NonKeyAttributes = [] } = index.Projection;
     const included = NonKeyAttributes.map((name) => visibleString(name, 100));
@@ -78,6 +84,7 @@ function indexesView(table) {
       keyText(keyOf(table, index), true) || '–',
       ProjectionType === 'ALL' ? 'all' : ['keys', ...included].join(', '),
       sizeText(index.ItemCount, index.IndexSizeBytes) ?? '–',
+      diskText(disk, 'index', index.IndexName) ?? '–',
     ];
     return h(
       'tr',
@@ -86,7 +93,7 @@ function indexesView(table) {
       ...cells.map((text) => h('td', null, h('bdi', null, text))),
     );
   };
-  const heads = ['Name', 'Kind', 'Partition key', 'Sort key', 'Attributes', 'Size'].map((text) =>
+  const heads = ['Name', 'Kind', 'Partition key', 'Sort key', 'Attributes', 'Size', 'On disk'].map((text) =>
     h('th', { scope: 'col' }, text),
   );
   return [
@@ -101,7 +108,7 @@ function indexesView(table) {
   ];
 }
 
-function definitionView({ table, timeToLive }) {
+function definitionView({ table, timeToLive, disk }) {
   const { ReadCapacityUnits, WriteCapacityUnits } = table.ProvisionedThroughput;
   const stream = table.StreamSpecification;
   return [
@@ -118,14 +125,16 @@ function definitionView({ table, timeToLive }) {
         ],
         ['Deletion protection', table.DeletionProtectionEnabled ? 'on' : 'off'],
         ['Created', momentOf(table.CreationDateTime * 1000)],
+        ['On disk', diskText(disk, 'items')],
       ]),
       factsView('Stream', [
         ['State', stream ? 'on' : 'off'],
         ['Records', stream?.StreamViewType.toLowerCase().replaceAll('_', ' ')],
         [stream ? 'ARN' : 'Last ARN', table.LatestStreamArn],
+        ['On disk', diskText(disk, 'stream')],
       ]),
     ),
-    indexesView(table),
+    indexesView(table, disk),
   ];
 }
 

@@ -226,6 +226,12 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     if (table->schema().id != id || table->definition.state == State::kDeleting || lacks_index)
       co_return Fail(NoSuchTable());
     shard_->env.scope->trace().tenant = TenantOf(kTablesType, table->definition.name);
+    if (shard_->HasDebts() && BeginsWrites(static_cast<Verb>(arguments.front()))) {
+      const size_t bytes = call->range ? call->range->bytes_max : arguments.size();
+      Status turn =
+          co_await shard_->AwaitCompactions(call->group.partition, shard_->NOf({kTablesType, {}, {}}), bytes, deadline);
+      if (!turn) co_return Fail(std::move(turn.error()));
+    }
     // Each call holds several copies of its table's schema, which a few bytes of a request can multiply.
     constexpr size_t kCopies = 8;
     Result<ValueRoom::Share> room;

@@ -24,6 +24,7 @@ class Catalog {
 
   // Never a table that was read as being deleted.
   TablePtr Cached(const std::string& name) const;
+  const std::map<std::string, TablePtr>& cached() const { return cache_; }
   Async<Result<TablePtr>> Load(std::string name, TimePoint deadline);
   // Fills the cache after each change of the catalog, so that the tables stay usable if the catalog loses its majority.
   void KeepRefreshing() { refreshing_.Wake(kRefreshEvery); }

@@ -38,10 +38,6 @@ Async<Result<Duration>> Floors::Turn() {
   co_return due_.empty() ? Job::kUntilWoken : kPause;
 }
 
-Bytes Floors::NamesOf(const Bytes& bucket) const {
-  return shard_->key_index.prefix() + StorageKeyOf({kTablesType, bucket, {}}, 0).substr(kHash128Bytes);
-}
-
 Async<Status> Floors::FindSequences() {
   if (shard_->key_index.incomplete() > 0) co_return Fail(Errc::kUnavailable, "the key index is incomplete");
   const Layout layout = calls_->layout();
@@ -112,32 +108,38 @@ Async<Status> Floors::DeleteBelow(KeyName floor) {
 }
 
 Async<Status> Floors::DeleteRange(Range range) {
-  constexpr size_t kKeysAtOnce = 256;
-  const Bytes names = NamesOf(range.bucket);
-  LocalStore& store = shard_->store;
-  while (!range.empty()) {
-    NamesScan scan{names + range.begin, range.end.empty() ? EndOfPrefix(names) : names + range.end, /*backward=*/false,
-                   kKeysAtOnce, shard_->config->background_page_bytes};
-    const auto page = co_await shard_->env.storage->ScanNames(std::move(scan));
-    if (!page) co_return Fail(page.error());
-    LocalStore::Batch batch;
-    for (const KeyValue& name : *page) {
-      const KeyPtr key = PlaceOnRing({kTablesType, range.bucket, name.key.substr(names.size())}, shard_->topology());
-      std::optional<KeyLocks::Guard> guard = store.locks().TryAcquire(key->position);
-      if (!guard) continue;
-      deleting_.insert(key->position);
-      store.Add(key, *std::move(guard), {{WriteOp::Kind::kDelete, ColumnFamily::kObjects, key->storage_key, {}}},
-                {/*before=*/true, /*after=*/false}, &batch);
-    }
-    const bool has_all = batch.objects.size() == page->size();
-    const Status written = co_await store.WriteBatch(std::move(batch));
-    deleting_.clear();
-    if (!written) co_return written;
-    if (!has_all) co_return Fail(Errc::kUnavailable, "an entry is being written");
-    if (!IsFull(*page, kKeysAtOnce, shard_->config->background_page_bytes)) break;
-    range.KeepAfter(page->back().key.substr(names.size()));
+  for (;;) {
+    const Result<DeletedKeys> deleted = co_await DeleteFirstKeys(shard_, &range, &deleting_);
+    if (!deleted) co_return Fail(deleted.error());
+    if (!deleted->more) co_return Status{};
   }
-  co_return Status{};
+}
+
+Async<Result<DeletedKeys>> DeleteFirstKeys(LocalShard* shard, Range* range, std::set<Hash128>* deleting) {
+  constexpr size_t kKeysAtOnce = 256;
+  if (range->empty()) co_return DeletedKeys();
+  const Bytes names = shard->key_index.KeyOfBucket(kTablesType, range->bucket);
+  LocalStore& store = shard->store;
+  NamesScan scan{names + range->begin, range->end.empty() ? EndOfPrefix(names) : names + range->end, /*backward=*/false,
+                 kKeysAtOnce, shard->config->background_page_bytes};
+  const auto page = co_await shard->env.storage->ScanNames(std::move(scan));
+  if (!page) co_return Fail(page.error());
+  LocalStore::Batch batch;
+  for (const KeyValue& name : *page) {
+    const KeyPtr key = PlaceOnRing({kTablesType, range->bucket, name.key.substr(names.size())}, shard->topology());
+    std::optional<KeyLocks::Guard> guard = store.locks().TryAcquire(key->position);
+    if (!guard) continue;
+    deleting->insert(key->position);
+    store.Add(key, *std::move(guard), {{WriteOp::Kind::kDelete, ColumnFamily::kObjects, key->storage_key, {}}},
+              {/*before=*/true, /*after=*/false}, &batch);
+  }
+  const bool has_all = batch.objects.size() == page->size();
+  const Status written = co_await store.WriteBatch(std::move(batch));
+  deleting->clear();
+  if (!written) co_return Fail(written.error());
+  if (!has_all) co_return Fail(Errc::kUnavailable, "an entry is being written");
+  if (!page->empty()) range->KeepAfter(page->back().key.substr(names.size()));
+  co_return DeletedKeys{page->size(), BytesOf(*page), IsFull(*page, kKeysAtOnce, shard->config->background_page_bytes)};
 }
 
 }  // namespace dynamo::table

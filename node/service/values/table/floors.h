@@ -14,6 +14,15 @@
 
 namespace dynamo::table {
 
+struct DeletedKeys {
+  size_t count = 0;
+  uint64_t entry_bytes = 0;  // In the key index.
+  bool more = false;
+};
+// Deletes this node's copies of the first keys of the range, without tombstones, and takes them from the range.
+// `deleting` has their positions meanwhile. The pointers outlive the call.
+Async<Result<DeletedKeys>> DeleteFirstKeys(LocalShard* shard, Range* range, std::set<Hash128>* deleting);
+
 // One for each shard.
 class Floors {
  public:
@@ -40,8 +49,7 @@ class Floors {
   Async<Status> FindSequencesOf(BucketKind kind);
   // The last key that is gone. `value`: of the object that has the floor.
   Result<Bytes> FloorIn(const PlacedKey& key, const Bytes& value);
-  // Where the key index has the keys of the bucket.
-  Bytes NamesOf(const Bytes& bucket) const;
+  Bytes NamesOf(const Bytes& bucket) const { return shard_->key_index.KeyOfBucket(kTablesType, bucket); }
   // `floor`: the name of the object that has the floor.
   Async<Status> DeleteBelow(KeyName floor);
   Async<Status> DeleteRange(Range range);

@@ -4,6 +4,8 @@
 
 #include "node/protocol/protocol_versions.h"
 #include "node/service/values/table/backlog_limit.h"
+#include "node/service/values/table/disk_use.h"
+#include "node/service/values/table/dropped_buckets.h"
 #include "node/service/values/table/floors.h"
 #include "node/service/values/table/items.h"
 #include "node/service/values/table/lock_resolver.h"
@@ -36,6 +38,8 @@ struct Tables::Parts {
         sizes(shard, &catalog),
         backlog(shard, groups, &calls.followers()),
         floors(&calls, std::bind_front(&BacklogLimit::OnFence, &backlog)),
+        dropped(shard),
+        disk_use(shard, &catalog),
         parked(shard->env.metrics->gauge(
             "dynamo_table_parked_targets",
             "Number of queues in which changes wait for a partition of a global index or a stream.",
@@ -54,6 +58,8 @@ struct Tables::Parts {
   TableSizes sizes;
   BacklogLimit backlog;
   Floors floors;
+  DroppedBuckets dropped;
+  DiskUse disk_use;
   size_t unpaid_sweep_bytes = 0, tail_bytes = 0;
 
   Gauge& parked;
@@ -123,12 +129,16 @@ void Tables::OnView() {
   Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Review(); });
   parts_->catalog.KeepRefreshing();
   parts_->floors.Start();
+  parts_->dropped.Start();
+  if (shard_->env.link->self() == 0) parts_->disk_use.Start();
   shard_->env.scope->Spawn(KeepDeletingStatuses(&parts_->calls));
   if (parts_->tasks) shard_->env.scope->Spawn(KeepTrimmingStreams(&parts_->catalog));
 }
 
 void Tables::OnObjectWritten(const PlacedKey& key) {
-  if (started_ && IsOrdered(key.key) && key.key.type == kTablesType) parts_->floors.OnObjectWritten(key);
+  if (!started_ || !IsOrdered(key.key) || key.key.type != kTablesType) return;
+  parts_->floors.OnObjectWritten(key);
+  parts_->dropped.OnObjectWritten(key);
 }
 
 bool Tables::Leads(const PlacedKey& key) const {
@@ -267,6 +277,8 @@ Async<Result<std::vector<Task>>> Tables::Tasks(TimePoint deadline) {
 }
 
 TableSize Tables::SizeOf(const TablePtr& table, uint64_t index_id) { return parts_->sizes.Of(table, index_id); }
+
+std::vector<PartOnDisk> Tables::PartsOnDisk() const { return parts_->disk_use.parts(); }
 
 Async<Result<TableSize>> Tables::EstimateSize(TablePtr table, TimePoint deadline) {
   return parts_->sizes.Sample(std::move(table), /*index_id=*/0, deadline);

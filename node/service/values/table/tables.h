@@ -40,6 +40,7 @@ class Tables final : public TableHandler {
   Async<Result<std::vector<Task>>> Tasks(TimePoint deadline) override;
   TableSize SizeOf(const TablePtr& table, uint64_t index_id) override;
   Async<Result<TableSize>> EstimateSize(TablePtr table, TimePoint deadline) override;
+  std::vector<PartOnDisk> PartsOnDisk() const override;
   Async<Result<Definition>> Create(Definition definition, TimePoint deadline) override;
   Async<Result<Definition>> Replace(TablePtr table, Definition next, TimePoint deadline) override;
   Async<Result<Written>> Write(TablePtr table, WriteItem write, TimePoint deadline) override;

@@ -1,6 +1,7 @@
 #include "node/service/values/table/task_walk.h"
 
 #include "node/env/async/task_group.h"
+#include "node/protocol/protocol_versions.h"
 
 namespace dynamo::table {
 namespace {
@@ -170,9 +171,15 @@ Async<Result<bool>> TaskWalk::SweepSome(TablePtr table, PartitionId partition, P
     part->ended = !part->has_keys;
   }
   range.bytes_max = kSmallPageBytes;
+  Purge purge{range.bucket};
+  if (table == nullptr && IsDroppable(KindOf(range.bucket)) &&
+      CheckMembersSupport(*calls_->shard()->view(), kRelease040Version, "floors of tables")) {
+    purge.drops = true;
+    range.keys_max = 1;
+  }
   for (size_t bytes = 0; !part->ended && bytes < kBytesOfAPartsTurn;) {
     const consistent::Call call =
-        table == nullptr ? CallOnRange(range, Purge{range.bucket}) : CallOnRange(range, Sweep{task_.index_id});
+        table == nullptr ? CallOnRange(range, purge) : CallOnRange(range, Sweep{task_.index_id});
     Async<consistent::Reply> sweep =
         table == nullptr ? calls_->Run(call) : catalog_->RunFenced(table, &call, task_.index_id);
     const TimePoint asked = calls_->shard()->Now();

@@ -18,6 +18,7 @@ class CountedTable : public OrdersCluster {
   explicit CountedTable(table::Schema schema, std::string_view bug = kNoBug) : OrdersCluster(Config(bug), /*n_val=*/3) {
     Must(On(tables().Create({"counted", std::move(schema)}, tables().NewDeadline())));
     table = Must(On(tables().Load("counted", tables().NewDeadline())));
+    RunFor(10s);  // The nodes first look for items to convert.
   }
 
   // `items`: 0 for a PutItem, else those of a transaction on one partition key.
@@ -106,7 +107,7 @@ TEST(WriteCosts, OfAPutItem) {
   const WriteCosts costs = CountedTable({.key = kKeyWithSort}).CostsOfOne();
   EXPECT_LE(costs.steps, 1);
   EXPECT_LE(costs.entries, 13.5);
-  EXPECT_LE(costs.lookups, 3.1);
+  EXPECT_LE(costs.lookups, 6.1);  // Each owner looks for a copy, and then for a tombstone or a large item.
   EXPECT_LE(costs.handlers, 18);
   EXPECT_LE(costs.messages, 9);
   EXPECT_EQ(costs.scans, 0);

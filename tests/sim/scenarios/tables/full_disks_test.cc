@@ -30,6 +30,8 @@ bool HasTasks(OrdersCluster& cluster) {
 
 TEST(TablesOnFullDisks, APurgeLeavesAPartOfTheReserveToClientsAndGoesOnWithSpace) {
   TablesHoldOnlyWithout("purge-uses-up-the-reserve", [](OrdersCluster& cluster) {
+    // Beside such a member each item gets a tombstone.
+    cluster.RestartWith(/*index=*/2, kProtocolVersions.oldest);
     // A tombstone is as large as its key. Each partition purges a page before it sees the level.
     for (int i = 0; i < 3200; ++i) cluster.Write(ItemOfCustomer(i, /*bytes=*/1, /*key_bytes=*/2000));
     LeaveOnAllDisks(cluster, 6'000'000);

@@ -23,6 +23,13 @@ class OrdersCluster : public TestCluster {
     orders = Must(On(tables().Load("orders", tables().NewDeadline())));
   }
 
+  static SimClusterConfig WithAntiEntropy(std::string_view bug) {
+    SimClusterConfig config = ConsistentCluster::Config(/*members=*/3);
+    config.planted = bug;
+    config.service.anti_entropy_interval = ServiceConfig().anti_entropy_interval;
+    return config;
+  }
+
   table::Tables& tables() { return ShardOf(*this, at).values().tables(); }
   template <class T>
   T On(Async<T> call) {
@@ -68,6 +75,13 @@ class OrdersCluster : public TestCluster {
       CutLink(at, WalkOf(KeyOf(item))[0]);
       return item;
     }
+  }
+  void RestartWith(size_t index, uint32_t protocol_version) {
+    node(index).Crash();
+    node(index).UpgradeTo(protocol_version);
+    node(index).Start();
+    AwaitWhole();
+    RunFor(std::chrono::seconds(10));
   }
   void DeleteTable() {
     table::Definition next = orders->definition;

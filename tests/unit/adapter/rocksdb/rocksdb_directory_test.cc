@@ -43,6 +43,13 @@ TEST(DataDirectory, CreatesAndMarksAMissingDirectory) {
   EXPECT_EQ(ReadFile(path + "/FORMAT"), "dynamo-data 1\n");
 }
 
+TEST(DataDirectory, RaisedFormatStaysAndOpens) {
+  TemporaryDirectory directory;
+  ASSERT_TRUE(DataDirectory::Open(directory.path())->RaiseFormat());
+  EXPECT_FALSE(DataDirectory::Open(directory.path())->fresh());
+  EXPECT_EQ(ReadFile(directory.path() + "/FORMAT"), "dynamo-data 2\n");
+}
+
 TEST(DataDirectory, ReadyDirectoryIsNotFresh) {
   TemporaryDirectory directory;
   ASSERT_TRUE(DataDirectory::Open(directory.path())->MarkReady());
@@ -83,7 +90,7 @@ TEST(DataDirectory, RejectsOtherDatabases) {
 
 TEST(DataDirectory, RejectsNewerFormats) {
   TemporaryDirectory directory;
-  WriteFile(directory.path() + "/FORMAT", "dynamo-data 2\n");
+  WriteFile(directory.path() + "/FORMAT", "dynamo-data 3\n");
   ExpectRefused(directory, Errc::kUnsupported, "format 2");
 }
 

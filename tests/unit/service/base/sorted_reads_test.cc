@@ -39,8 +39,8 @@ class ReadSortedTest : public testing::Test {
     const auto keep = [&](size_t index, const Result<std::optional<Bytes>>& value) {
       EXPECT_TRUE(found.emplace(numbers[index], !value ? "corrupt" : value->value_or("absent")).second);
     };
-    const Status read =
-        world_.Await(scope_, ReadSorted(&storage_, ColumnFamily::kObjects, std::move(keys), page_bytes, keep));
+    const Status read = world_.Await(
+        scope_, ReadSorted(StoredIn(&storage_, ColumnFamily::kObjects), std::move(keys), page_bytes, keep));
     EXPECT_TRUE(read.has_value());
     EXPECT_EQ(found.size(), numbers.size());
     return found;
