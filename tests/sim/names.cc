@@ -14,7 +14,6 @@
 #include "node/core/version/object_key.h"
 #include "node/core/version/ordered_bucket.h"
 #include "node/service/journal/journal_records.h"
-#include "node/service/replica/key_index.h"
 
 namespace dynamo::sim {
 namespace {
@@ -47,7 +46,7 @@ const Bytes* FindOn(const SimDisk& disk, Medium medium, ColumnFamily family, con
 std::string WrongCopy(const SimDisk& disk, const Bytes& storage_key, const Bytes& stored) {
   if (DecodeStub(stored) && !disk.has_raised_format()) return "a stub in a store that release 0.3.0 opens";
   const Bytes* entry = FindOn(disk, Medium::kApplied, ColumnFamily::kNames, EntryKeyOn(disk, NameOf(storage_key)));
-  if (entry == nullptr || !KeyIndex::HasCopy(*entry)) return DecodeStub(stored) ? "a stub without a copy" : "";
+  if (entry == nullptr || !DecodeValueHeader(*entry)) return DecodeStub(stored) ? "a stub without a copy" : "";
   return DigestOf(*entry) == DigestOf(stored) ? "" : "the copy of another state";
 }
 

@@ -80,29 +80,13 @@ Async<Status> DroppedBuckets::Drop(Bytes name, PartitionId partition, Bucket* bu
   for (Range range = Range{name}.Within(partition);;) {
     const ReserveLevel reserve = shard_->env.storage->reserve_level();
     if (reserve == ReserveLevel::kUsedUp) co_return Fail(DropWaitsForSpace());
-    const size_t sampled_bytes = co_await BytesOfFirstObject(range);
     const Result<DeletedKeys> deleted = co_await DeleteFirstKeys(shard_, &range, &deleting_);
     if (!deleted) co_return Fail(deleted.error());
-    shard_->env.storage->OnDropped(deleted->count * sampled_bytes + deleted->entry_bytes);
-    co_await shard_->background_admission.Spend(sampled_bytes + deleted->entry_bytes, Urgency::kAwaited);
+    co_await shard_->background_admission.Spend(deleted->entry_bytes, Urgency::kAwaited);
     // Most of a low reserve is left to the deletes of clients, but nothing else may ever free space.
     if (reserve == ReserveLevel::kLow && deleted->count > 0) co_return Fail(DropWaitsForSpace());
     if (!deleted->more) co_return Status{};
   }
-}
-
-Async<size_t> DroppedBuckets::BytesOfFirstObject(Range range) {
-  if (range.empty()) co_return 0;
-  Storage* const storage = shard_->env.storage;
-  const Bytes names = shard_->key_index.KeyOfBucket(kTablesType, range.bucket);
-  NamesScan scan{names + range.begin, range.end.empty() ? EndOfPrefix(names) : names + range.end, /*backward=*/false,
-                 /*max_items=*/1, /*max_bytes=*/1};
-  const auto first = co_await storage->ScanNames(std::move(scan));
-  if (!first || first->empty()) co_return 0;
-  const KeyPtr key =
-      PlaceOnRing({kTablesType, range.bucket, first->front().key.substr(names.size())}, shard_->topology());
-  const ReadValue stored = co_await storage->Get(ColumnFamily::kObjects, key->storage_key);
-  co_return stored && *stored ? key->storage_key.size() + (*stored)->size() : 0;
 }
 
 // The entries are one range, so even a busy node can afford to compact it, unless it is small beside the tables around

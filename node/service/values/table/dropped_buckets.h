@@ -37,8 +37,6 @@ class DroppedBuckets {
   // `bucket` outlives these two calls.
   Async<Status> Serve(Bytes name, Bucket* bucket);
   Async<Status> Drop(Bytes name, PartitionId partition, Bucket* bucket);
-  // Of the first object in the range, with its key. 0: unknown.
-  Async<size_t> BytesOfFirstObject(Range range);
   Async<> ReleaseEntries(Bytes name);
 
   LocalShard* shard_;

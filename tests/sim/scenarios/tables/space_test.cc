@@ -41,13 +41,21 @@ bool HasItemsOfOrders(OrdersCluster& cluster, size_t node) {
 TEST(DroppedBuckets, LeaveNoTombstonesAndHaveTheirSpaceReleased) {
   OrdersCluster cluster;
   WriteManyOrders(cluster);
-  const auto stored = Must(cluster.On(ShardOf(cluster, 0).context().env.storage->EstimateBytesOfBuckets()));
-  const auto bytes = static_cast<double>(stored.at(cluster.orders->schema().id));
+  cluster.RunFor(30s);
+  EXPECT_EQ(cluster.node(0).disk().dropped_bytes(), 0u);
   cluster.DeleteTable();
   cluster.RunFor(30s);
   for (size_t node = 0; node < cluster.size(); ++node) EXPECT_EQ(ObjectsOfTable(cluster, node), 0u);
-  // Each of the two indexes has about as much as the table.
-  EXPECT_NEAR(static_cast<double>(cluster.node(0).disk().dropped_bytes()), 3 * bytes, bytes / 2);
+  // A simulated disk keeps nothing of deleted keys, so these are the bytes of the floors.
+  const uint64_t reported = cluster.node(0).disk().dropped_bytes();
+  EXPECT_GT(reported, 0u);
+  cluster.RunFor(1min);
+  EXPECT_EQ(cluster.node(0).disk().dropped_bytes(), reported);
+  cluster.node(0).disk().Sync([] {});
+  cluster.RunFor(1s);
+  cluster.RestartWith(0, kProtocolVersions.newest);
+  cluster.RunFor(1min);
+  EXPECT_GT(cluster.node(0).disk().dropped_bytes(), reported);
 }
 
 TEST(DroppedBuckets, WaitForAFullDiskAndGoOnAfterARestart) {
