@@ -27,6 +27,8 @@ TEXT = rf"(?:{STRING}\s*)+|k[A-Z]\w*"  # Literals that the compiler joins, or a 
 CONSTANT = re.compile(rf"constexpr char (k\w+)\[\] =\s*((?:{STRING}\s*)+);")
 # `set` is how the reconciler of schedules registers its gauges of times.
 REGISTRATION = re.compile(rf'(?:[.>](counter|gauge|histogram)|\bset(?=\("dynamo_))\(\s*({TEXT}),\s*({TEXT})[,)]')
+# A metric whose series come and go is written as text.
+EXPOSITION = re.compile(r'"# HELP (dynamo_\w+) (.*)\\n"\s*"# TYPE \1 (\w+)')
 
 
 class Metric(NamedTuple):
@@ -42,6 +44,8 @@ def text_of(literals: str) -> str:
 def registered_in(source: str, constants: dict[str, str]) -> Iterator[Metric]:
     for kind, name, help_text in REGISTRATION.findall(source):
         yield Metric(text_of(constants.get(name, name)), kind or "gauge", text_of(constants.get(help_text, help_text)))
+    for name, help_text, kind in EXPOSITION.findall(source):
+        yield Metric(name, kind, help_text)
 
 
 def series_in(source: str) -> Iterator[Metric]:

@@ -326,7 +326,7 @@ spec:
                         'seed-retry-max-ms', 'seed-retry-min-ms', 'seeds', 'seeds-dns', 'seeds-kubernetes', 'shards', 'siblings-max', 'site-compare-interval-ms',
                         'site-member-wait-ms', 'site-port', 'site-queue-bytes-max', 'slow-request-ms', 'sst-file-bytes', 'stream-retention-ms', 'suspicion-timeout-ms',
                         'sync-interval-ms', 'tls-admin', 'tls-admin-folder', 'tls-client', 'tls-client-folder', 'tls-peer', 'tls-peer-folder', 'tls-reload-interval-ms',
-                        'tls-site-folder', 'transfer-bytes-per-second', 'transfer-max-concurrent', 'volumes-encrypted', 'zone'
+                        'tls-site-folder', 'transfer-bytes-per-second', 'transfer-max-concurrent', 'upgrade-final-after-ms', 'volumes-encrypted', 'zone'
                         ].filter(name, c[?name].hasValue()).size())].all(unknown, unknown[0] <= (oldSelf.hasValue() ? unknown[1] : 0))
                   properties:
                     http-port: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Port of the HTTP API.", x-kubernetes-validations: [{rule: "string(self) == '8098'", message: "must be 8098; for another port, create a Service with targetPort http"}]}
@@ -394,6 +394,7 @@ spec:
                     reap-clock-entries-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     reap-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     stream-retention-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    upgrade-final-after-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     dynamodb-enforce-throughput: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     site-queue-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     site-member-wait-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}

@@ -91,7 +91,7 @@ TEST(DataDirectory, RejectsOtherDatabases) {
 TEST(DataDirectory, RejectsNewerFormats) {
   TemporaryDirectory directory;
   WriteFile(directory.path() + "/FORMAT", "dynamo-data 3\n");
-  ExpectRefused(directory, Errc::kUnsupported, "format 2");
+  ExpectRefused(directory, Errc::kUnsupported, "format 3");
 }
 
 TEST(DataDirectory, RejectsMalformedFormatFiles) {

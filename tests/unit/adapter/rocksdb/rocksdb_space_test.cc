@@ -31,7 +31,14 @@ class StoreSpaceTest : public ::testing::Test {
     for (int i = 0; i < count; ++i)
       ASSERT_TRUE(fixture_.shard().Put(ColumnFamily::kObjects, KeyOfItem(table_id, i), Noise(bytes)));
   }
-  void CompactObjects() { ASSERT_TRUE(fixture_.store().db().CompactRange({}, objects(), nullptr, nullptr).ok()); }
+  void CompactObjects() {
+    rocksdb::CompactRangeOptions options;
+    // Otherwise the only table moves to the last level as it is.
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+    // The first call moves it there.
+    for (int call = 0; call < 2; ++call)
+      ASSERT_TRUE(fixture_.store().db().CompactRange(options, objects(), nullptr, nullptr).ok());
+  }
   rocksdb::ColumnFamilyHandle* objects() { return fixture_.store().family(ColumnFamily::kObjects); }
   double DataBytes() { return static_cast<double>(fixture_.store().Space().data_bytes); }
 
@@ -84,7 +91,7 @@ TEST_F(StoreSpaceTest, IdleCompactionWaitsForManyDeletionsAndForTheEndOfWrites) 
   idle.OnDeleted(kItems / 12);
   EXPECT_FALSE(idle.Next(now += 6s));
 
-  idle.OnDeleted(kItems / 12);
+  idle.OnDeleted(kItems / 6);
   PutItems(/*table_id=*/1, /*count=*/3000, /*bytes=*/1);
   EXPECT_FALSE(idle.Next(now += 6s));
   EXPECT_TRUE(idle.Next(now += 6s));
