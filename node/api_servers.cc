@@ -6,6 +6,7 @@
 
 #include "common/kube/kube_config.h"
 #include "node/api/admin/admin_gate.h"
+#include "node/api/dynamodb/recovery/export_orders.h"
 #include "node/api/http/http_server.h"
 #include "node/api/redis/redis_api.h"
 #include "node/api/riak/pb/pb_api.h"
@@ -69,7 +70,9 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
       admin.auth,
       apis_.env.recovery,
       admin.client_register,
-      apis_.env.tables});
+      apis_.env.tables,
+      std::bind_front(dynamodb::ExportAsAdministrator, &apis_.env),
+      std::bind_front(dynamodb::LoadExportAsAdministrator, &apis_.env)});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   ApiLimits limits = apis_.env.limits;
   limits.object_bytes_max = limits.object_bytes_of_setting = kAdminBytesMax;

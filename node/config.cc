@@ -362,6 +362,15 @@ Status CheckBackups(const BackupStorageSettings& backups) {
                                                   encryption));
 }
 
+Status CheckExportUrls(const std::vector<std::string>& urls) {
+  for (const std::string& url : urls) {
+    if (url == "none" || url.starts_with("s3://") || url.starts_with("file://")) continue;
+    return Fail(Errc::kInvalidArgument,
+                fmt::format("export-allowed-urls: \"{}\" is not s3://BUCKET/PREFIX, file:///FOLDER or none", url));
+  }
+  return {};
+}
+
 // Checks settings against each other, and fills in defaults that depend on other settings.
 Status Complete(NodeConfig& config) {
   if (config.data_dir.empty()) return Fail(Errc::kInvalidArgument, "data-dir is required: --data-dir DIRECTORY");
@@ -373,6 +382,7 @@ Status Complete(NodeConfig& config) {
   if (Status hosts = CheckAllowedHosts(config.allowed_hosts); !hosts) return hosts;
   if (Status origins = CheckOrigins(config.dynamodb_allowed_origins); !origins) return origins;
   if (Status backups = CheckBackups(config.backups); !backups) return backups;
+  if (Status exports = CheckExportUrls(config.service.export_allowed_urls); !exports) return exports;
   if (config.service.request_timeout > config.service.request_timeout_max) {
     return Fail(Errc::kInvalidArgument, "request-timeout-ms must not exceed request-timeout-max-ms");
   }

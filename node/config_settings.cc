@@ -228,6 +228,13 @@ std::vector<Setting> TableSettings() {
   return {
       Advanced("stream-retention-ms", DYNAMO_FIELD(service.stream_retention),
                "Time for which the streams of tables keep their records, in milliseconds", 1000, kMostMs),
+      Advanced("stream-split-records-per-second", DYNAMO_FIELD(service.stream_split_records_per_second),
+               "Rate of records in one shard of a stream above which the stream's shards split; 0: never"),
+      Advanced("stream-split-bytes", DYNAMO_FIELD(service.stream_split_bytes),
+               "Disk space of a stream on one node above which the stream's shards split, in bytes; 0: never"),
+      Common("export-allowed-urls", DYNAMO_FIELD(service.export_allowed_urls),
+             "URLs below which the nodes may write exports of tables, such as s3://analytics/shop, or none; default: "
+             "any URL"),
       Advanced(
           "upgrade-final-after-ms", DYNAMO_FIELD(service.upgrade_final_after),
           "Time for which all members must have run this release before a node converts its tables, in milliseconds. "

@@ -294,6 +294,7 @@ void Node::MakeService() {
     env.redis = &service_->redis_requests(i);
     env.tables = &service_->tables(i);
     env.recovery = &service_->recovery(i);
+    env.exports = &service_->exports(i);
     env.replicas = &service_->replicas(i);
     env.slot_map = service_->slot_map(i);
     env.limits.transfer_memory = &memory_->transfers;

@@ -17,8 +17,8 @@
 #include "common/kube/conditions.h"
 #include "common/kube/kube_clock.h"
 #include "operator/cluster/objects/render_list.h"
+#include "operator/controller/check_pages.h"
 #include "operator/controller/run_operator.h"
-#include "operator/controller/status_server.h"
 
 namespace {
 

@@ -52,6 +52,7 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     dynamo_script_test(memory_storm_${mib} chaos compat/memory_storm.py --budget-mib ${mib} --seconds 120)
     dynamo_script_test(memory_storm_${mib}_long chaos compat/memory_storm.py --budget-mib ${mib} --seconds 600 LONG)
   endforeach()
+  dynamo_script_test(chaos_triggers chaos chaos/triggers.py --seconds 40 --changes 10000)
   foreach(test IN ITEMS dynamodb_races redis_memory consistent_conditions)
     dynamo_script_test(${test} races compat/${test}.py)
   endforeach()
@@ -63,7 +64,7 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/settings.py" "${PROJECT_BINARY_DIR}/bin/dynamo-node" --check)
   dynamo_program_test(manual_metrics contract COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/metrics.py" --check)
   foreach(test IN ITEMS redis_import redis_beside_clients redis_cluster dynamodb_model dynamodb_differential dynamodb_import
-                        dynamodb_kinesis dynamodb_recovery dynamodb_replicas log_take_over)
+                        dynamodb_kinesis dynamodb_recovery dynamodb_replicas dynamodb_exports dynamodb_triggers log_take_over)
     dynamo_script_test(${test} compat compat/${test}.py)
   endforeach()
   dynamo_script_test(redis_differential_consistent compat compat/redis_differential.py --consistent --commands 4000)

@@ -113,6 +113,14 @@ Result<BackupLog> Client::SetBackupLog(const BackupLogSettings& settings) {
   return Ask("PUT", "/backup-log", boost::json::serialize(ToJson(settings))).and_then(FromJson<BackupLog>);
 }
 
+Result<Export> Client::StartExport(const ExportOrder& order) {
+  return Ask("PUT", "/exports", boost::json::serialize(ToJson(order))).and_then(FromJson<Export>);
+}
+
+Result<Export> Client::GetExport(const std::string& id) {
+  return Ask("GET", "/exports/" + PercentEncode(id)).and_then(FromJson<Export>);
+}
+
 Result<Safety> Client::GetSafety(const std::string& without, bool condensed) {
   return Ask("GET", fmt::format("/safety?condensed={}&without={}", condensed, PercentEncode(without)))
       .and_then(FromJson<Safety>);

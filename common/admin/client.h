@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/admin/exports.h"
 #include "common/admin/findings.h"
 #include "common/admin/http_client.h"
 #include "common/admin/json.h"
@@ -69,6 +70,8 @@ class Client {
   Result<BackupLog> GetBackupLog(bool last_seen = false);
   // Starts, changes or stops the log. A repetition changes nothing.
   Result<BackupLog> SetBackupLog(const BackupLogSettings& settings);
+  Result<Export> StartExport(const ExportOrder& order);
+  Result<Export> GetExport(const std::string& id);
   // Whether all data stays available without the node; empty: in the present state. `condensed`: one N may stand for
   // all others.
   Result<Safety> GetSafety(const std::string& without, bool condensed = true);

@@ -45,6 +45,7 @@ const Resource& PersistentVolumes();
 const Resource& Nodes();
 const Resource& Events();
 const Resource& StatefulSets();
+const Resource& Deployments();
 const Resource& PodDisruptionBudgets();
 const Resource& NetworkPolicies();
 const Resource& Roles();

@@ -18,6 +18,7 @@
 namespace dynamo {
 
 class ClientAuth;
+class ExportHandler;
 class RecoveryHandler;
 class RequestStats;
 namespace usage {
@@ -57,6 +58,7 @@ struct ApiEnv {
   RecoveryHandler* recovery = nullptr;          // Needed for the DynamoDB API and the admin API.
   table::ReplicaHandler* replicas = nullptr;    // Needed for the DynamoDB API.
   std::vector<std::string> allowed_hosts = {};  // See HostCheck.
+  ExportHandler* exports = nullptr;             // Needed for the DynamoDB API.
 };
 
 }  // namespace dynamo

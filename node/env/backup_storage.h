@@ -5,6 +5,7 @@
 #include <limits>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "common/base/bytes.h"
@@ -31,13 +32,23 @@ class BackupStorage {
   virtual Async<Status> Delete(std::string name) = 0;
 };
 
+// What writes to S3 must observe, in place of the node's settings.
+struct StorageTerms {
+  std::string encryption = {};  // AES256, aws:kms or a key of KMS. Empty: as for backups.
+  std::string owner = {};       // The account that must own the bucket. Empty: any.
+
+  friend auto operator<=>(const StorageTerms&, const StorageTerms&) = default;
+  static auto Fields(auto& self) { return std::tie(self.encryption, self.owner); }
+};
+
 // Each shard has an instance.
 class BackupStorages {
  public:
   virtual ~BackupStorages() = default;
 
   // `url`: file:///FOLDER or s3://BUCKET/PREFIX. kInvalidArgument: malformed, or settings for it are missing.
-  virtual Result<std::shared_ptr<BackupStorage>> Open(const std::string& url) = 0;
+  Result<std::shared_ptr<BackupStorage>> Open(const std::string& url) { return OpenOnTerms(url, {}); }
+  virtual Result<std::shared_ptr<BackupStorage>> OpenOnTerms(const std::string& url, const StorageTerms& terms) = 0;
 };
 
 }  // namespace dynamo

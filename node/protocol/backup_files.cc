@@ -258,6 +258,30 @@ Result<std::vector<peer::BackupRecord>> RecordsOf(std::string_view stored, const
   return records;
 }
 
+BlockRange RangeFrom(const peer::BackupIndex& index, const std::vector<std::vector<uint32_t>>& entries, int first) {
+  const peer::BackupBlock& begin = index.blocks(first);
+  BlockRange range{first, first, 0};
+  for (; range.end < index.blocks_size(); ++range.end) {
+    const peer::BackupBlock& block = index.blocks(range.end);
+    const bool follows = block.pack() == begin.pack() && block.offset() == begin.offset() + range.bytes;
+    const bool fits = range.bytes + block.bytes() <= BlockRange::kBytesMax &&
+                      range.records_bytes + block.records_bytes() <= BlockRange::kBytesMax;
+    const bool wanted = !entries[static_cast<size_t>(range.end)].empty();
+    if (range.end > first && !(follows && fits && wanted)) break;
+    range.bytes += block.bytes();
+    range.records_bytes += block.records_bytes();
+  }
+  return range;
+}
+
+Result<std::vector<peer::BackupRecord>> RecordsInRange(std::string_view stored, const peer::BackupIndex& index,
+                                                       const BlockRange& range, int block,
+                                                       const std::vector<uint32_t>& entries) {
+  const uint64_t at = index.blocks(block).offset() - index.blocks(range.first).offset();
+  if (at >= stored.size()) return Fail(Errc::kCorrupt, "cut off");
+  return RecordsOf(stored.substr(at, index.blocks(block).bytes()), index, entries);
+}
+
 std::vector<std::string> FilesOfThisFolder(std::vector<std::string> listed) {
   const auto holds_folder = [&listed](const std::string& name) {
     return std::ranges::find(listed, name + "/folder") != listed.end();

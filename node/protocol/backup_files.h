@@ -107,6 +107,22 @@ Result<std::vector<std::vector<uint32_t>>> EntriesByBlock(const peer::BackupInde
 Result<std::vector<peer::BackupRecord>> RecordsOf(std::string_view stored, const peer::BackupIndex& index,
                                                   const std::vector<uint32_t>& entries);
 
+// Blocks that one read gets, because they follow each other in a pack.
+struct BlockRange {
+  static constexpr uint64_t kBytesMax = 1u << 20;  // Compressed or not; at least one block.
+
+  int first = 0;
+  int end = 0;
+  uint64_t bytes = 0;
+  uint64_t records_bytes = 0;  // Not compressed.
+};
+// `entries`: those that are wanted, by block. The range ends before a block without any.
+BlockRange RangeFrom(const peer::BackupIndex& index, const std::vector<std::vector<uint32_t>>& entries, int first);
+// As RecordsOf, for one block of a range that was read.
+Result<std::vector<peer::BackupRecord>> RecordsInRange(std::string_view stored, const peer::BackupIndex& index,
+                                                       const BlockRange& range, int block,
+                                                       const std::vector<uint32_t>& entries);
+
 // What some manifests name. Backups share most of their packs, so this is much smaller than the manifests.
 struct FilesInUse {
   void Add(const peer::BackupManifest& manifest);

@@ -9,6 +9,7 @@
 #include "node/service/backup/backups.h"
 #include "node/service/backup/changes_copier.h"
 #include "node/service/backup/restore.h"
+#include "node/service/exports/export_runner.h"
 #include "node/service/journal/journal_recovery.h"
 #include "node/service/membership/membership.h"
 #include "node/service/membership/node_identity.h"
@@ -54,11 +55,14 @@ struct NodeService::State {
       api_servers.push_back(MakeApi(shard.get()));
       site_servers.push_back(std::make_unique<SiteServer>(&shard->sites(), &contacts));
       recoveries.push_back(std::make_unique<Recovery>(&shard->values().tables()));
+      exports.push_back(std::make_unique<Exports>(shard->values().tables().catalog(), recoveries.back()->record()));
     }
+    export_runner = std::make_unique<ExportRunner>(shards.front()->values().tables().calls(), exports.front().get());
     restore = MakeRestore();
     restore_for_log = MakeRestore();
     log_keeper = std::make_unique<LogKeeper>(backups.node(), recoveries.front()->record(),
-                                             std::bind_front(&Restore::Run, restore_for_log.get()));
+                                             std::bind_front(&Restore::Run, restore_for_log.get()),
+                                             [this] { export_runner->Wake(); });
   }
 
   std::unique_ptr<Restore> MakeRestore() {
@@ -105,6 +109,8 @@ struct NodeService::State {
   BucketTable buckets;  // Used by shard 0 only.
   Backups backups;      // The same.
   std::vector<std::unique_ptr<Recovery>> recoveries;
+  std::vector<std::unique_ptr<Exports>> exports;
+  std::unique_ptr<ExportRunner> export_runner;
   std::unique_ptr<LogKeeper> log_keeper;
   FailureLog bucket_failures{LogLevel::kWarn, "bucket_properties_not_stored"};
   std::unique_ptr<Membership> membership;
@@ -429,6 +435,7 @@ SiteHandler& NodeService::sites() { return state_->contacts; }
 
 AdminHandler& NodeService::admin() { return state_->admin; }
 
+ExportHandler& NodeService::exports(ShardIndex shard) { return *state_->exports[shard]; }
 RecoveryHandler& NodeService::recovery(ShardIndex shard) { return *state_->recoveries[shard]; }
 table::ReplicaHandler& NodeService::replicas(ShardIndex shard) { return state_->shards[shard]->global().handler(); }
 

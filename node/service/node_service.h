@@ -20,6 +20,7 @@
 
 namespace dynamo {
 
+class ExportHandler;
 class RecoveryHandler;
 class Shard;
 namespace table {
@@ -50,6 +51,7 @@ class NodeService {
   table::TableHandler& tables(ShardIndex shard);
   table::ReplicaHandler& replicas(ShardIndex shard);
   RecoveryHandler& recovery(ShardIndex shard);
+  ExportHandler& exports(ShardIndex shard);
   // nullptr without MembershipConfig::redis_address.
   SlotMapSource slot_map(ShardIndex shard);
   // Call on the shard's thread before the node stops. Calls `done` once other nodes can lead its consistent partitions.

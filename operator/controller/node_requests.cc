@@ -81,9 +81,9 @@ void AskForTopologyAndHints(const NodeAdminOptions& options, const std::set<std:
 
 }  // namespace
 
-admin::Client ConnectWithLimits(const std::string& endpoint, const std::string& token,
-                                std::chrono::milliseconds timeout) {
-  return admin::Client(
+admin::Client::Exchange ExchangeWithLimits(const std::string& endpoint, const std::string& token,
+                                           std::chrono::milliseconds timeout) {
+  return
       [http = std::make_shared<admin::HttpClient>(endpoint, timeout), endpoint, token, timeout](
           const std::string& method, const std::string& path, const std::string& body) -> Result<admin::Client::Reply> {
         http::Request request{method, path, {{"Connection", "close"}}, body};
@@ -101,13 +101,20 @@ admin::Client ConnectWithLimits(const std::string& endpoint, const std::string& 
           return Fail(Errc::kTimeout, fmt::format("no response from {}: the answer is too large", endpoint));
         }
         return admin::Client::Reply{answer->status, ReplaceInvalidUtf8(std::move(answer->body))};
-      });
+      };
+}
+
+admin::Client ConnectWithLimits(const std::string& endpoint, const std::string& token,
+                                std::chrono::milliseconds timeout) {
+  return admin::Client(ExchangeWithLimits(endpoint, token, timeout));
+}
+
+std::string EndpointOfPod(const std::string& address, int port) {
+  return address.contains(':') ? fmt::format("[{}]:{}", address, port) : fmt::format("{}:{}", address, port);
 }
 
 admin::Client ConnectToPod(const NodeView& node, std::chrono::milliseconds timeout) {
-  const std::string& address = node.pod_address;
-  const std::string host = address.find(':') == std::string::npos ? address : "[" + address + "]";
-  return ConnectWithLimits(fmt::format("{}:{}", host, kAdminPort), node.admin_token, timeout);
+  return ConnectWithLimits(EndpointOfPod(node.pod_address, kAdminPort), node.admin_token, timeout);
 }
 
 void ParallelFor(const NodeAdminOptions& options, size_t count, const std::function<void(size_t)>& ask) {

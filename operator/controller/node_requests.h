@@ -15,8 +15,12 @@ namespace dynamo::op {
 
 // Whoever creates a cluster decides what answers in its pods. So `timeout` holds for the whole of each request, and an
 // answer that is larger than a node's can be, in bytes or in JSON values, is none: kTimeout. An empty token: none.
+admin::Client::Exchange ExchangeWithLimits(const std::string& endpoint, const std::string& token,
+                                           std::chrono::milliseconds timeout);
 admin::Client ConnectWithLimits(const std::string& endpoint, const std::string& token,
                                 std::chrono::milliseconds timeout);
+// "ADDRESS:PORT", with an address of IPv6 in brackets.
+std::string EndpointOfPod(const std::string& address, int port);
 admin::Client ConnectToPod(const NodeView& node, std::chrono::milliseconds timeout);
 
 // The node is silent or unavailable, so the same request may succeed later.

@@ -1,4 +1,4 @@
-// The one way in which backups, restores, schedules, users and bucket types are reconciled.
+// The one way in which backups, restores, schedules, users, bucket types and triggers are reconciled.
 //
 // A pass reads the resource from the API server, and writes only to the version that it has read. An error of the API
 // server ends the pass, and changes no state: the next pass goes on from what was written. Only a refusal, which

@@ -14,13 +14,14 @@
 #include "common/base/check.h"
 #include "common/base/small_file.h"
 #include "common/kube/conditions.h"
+#include "common/status/status_server.h"
 #include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/backup/job_reconciler.h"
 #include "operator/controller/backup/log_reconciler.h"
 #include "operator/controller/backup/schedule_reconciler.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/cluster_reconciler.h"
-#include "operator/controller/status_server.h"
+#include "operator/controller/trigger_reconciler.h"
 #include "operator/controller/user_reconciler.h"
 
 namespace dynamo::op {
@@ -190,6 +191,8 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
                    [&types](const std::string&, const kube::ObjectRef& before, const kube::ObjectRef& after) {
                      if (before && NeedsReconcile(before, after)) types.WakeAllOf(NamedClusterKeyOf(*before));
                    });
+  const Jobs triggers(DynamoTriggers(), options.watch_namespace, client->get(), log, &metrics, &clock,
+                      std::make_unique<TriggerReconciler>(client->get(), log, &metrics, cluster.default_image));
   const auto wake_cluster = [&](const std::string& key) {
     if (key.empty()) return;
     reconciler.Disturb(key);
@@ -229,6 +232,7 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
     users.Wake(key);
     types.WakeAllOf(key);
     schedules.WakeAllOf(key);
+    triggers.WakeAllOf(key);
   };
   kube::Informer clusters(client->get(), log, {DynamoClusters(), options.watch_namespace, {}}, wake);
   const auto owned = [&options](const kube::Resource& resource, const kube::ListOptions& list) {
@@ -247,13 +251,13 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
   kube::LeaderElector elector(lease_client->get(), log, &metrics, {own_namespace, kLeaseName, identity});
   std::vector<kube::Informer*> informers = {&clusters, &sets, &node_pods, &volumes, &services, &policies, &budgets};
   std::vector<kube::Controller*> controllers = {&controller, &log_controller};
-  for (const Jobs* jobs : {&backups, &restores, &schedules, &types, &users}) {
+  for (const Jobs* jobs : {&backups, &restores, &schedules, &triggers, &types, &users}) {
     informers.push_back(jobs->informer());
     controllers.push_back(jobs->controller());
   }
   kube::Manager manager(informers, controllers, options.leader_election ? &elector : nullptr, &clock, log);
-  auto pages =
-      StatusServer::Start(options.listen_address, options.port, &metrics, [&manager] { return manager.synced(); });
+  auto pages = StatusServer::Start(options.listen_address, options.port, &metrics,
+                                   [&manager] { return manager.synced() ? "" : "waiting for the informers to sync"; });
   if (!pages) return Fail(pages.error());
   log.Info("operator_starting server={} namespace={} port={}", config->where(),
            options.watch_namespace.empty() ? "(all)" : options.watch_namespace, (*pages)->port());

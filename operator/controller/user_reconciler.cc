@@ -52,12 +52,6 @@ Object SecretOf(Object metadata, const char* type, Object data) {
           {"data", std::move(data)}};
 }
 
-bool IsOwner(const Object& owner, const Object& object) {
-  return std::ranges::any_of(kube::ArrayAt(object, "metadata.ownerReferences"), [&owner](const auto& each) {
-    return StringAt(each.get_object(), "uid") == kube::UidOf(owner);
-  });
-}
-
 bool WantsLogins(const Object& cluster) {
   return kube::BoolAt(cluster, "spec.auth.enabled") || !kube::BoolAt(cluster, "spec.insecure");
 }
@@ -121,9 +115,7 @@ Answer<Object> UserReconciler::OwnSecret(const Object& owner, const std::string&
   auto found = kube::LiveReader(client_).Get(kube::Secrets(), kube::NamespaceOf(owner), name);
   if (!found) return tl::unexpected(found.error());
   Object secret = std::move(*found).value_or(Object{});
-  // Tools that restore a namespace drop the references to owners.
-  const bool orphan = kube::ArrayAt(secret, "metadata.ownerReferences").empty() &&
-                      kube::LabelOf(secret, kManagedByLabel) == kOperatorName && !Held(secret, field).empty();
+  const bool orphan = IsOrphan(secret) && !Held(secret, field).empty();
   if (secret.empty() || orphan || IsOwner(owner, secret)) return secret;
   return kube::Invalid(fmt::format("the Secret {} already exists and belongs to something else", name));
 }

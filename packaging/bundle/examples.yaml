@@ -31,3 +31,8 @@ apiVersion: dynamo.internal/v1alpha1
 kind: DynamoRestore
 metadata: {name: carts}
 spec: {cluster: demo, url: "s3://backups/demo", type: sets, bucket: carts}
+---
+apiVersion: dynamo.internal/v1alpha1
+kind: DynamoTrigger
+metadata: {name: mail}
+spec: {cluster: demo, table: orders, url: "http://mail/", startingPosition: LATEST}

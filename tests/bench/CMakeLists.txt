@@ -23,3 +23,5 @@ dynamo_program_test(disk_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/disk.py" "${PROJECT_BINARY_DIR}/bin" --gigabytes 0.1 --rounds 1)
 dynamo_program_test(wide_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/wide.py" "${PROJECT_BINARY_DIR}/bin" --rounds 1 --rows "BatchGetItem|HTTP: read of 100 ")
+dynamo_program_test(changes_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/changes.py" "${PROJECT_BINARY_DIR}/bin" triggers exports --short)

@@ -32,7 +32,7 @@ UNORDERED = {"SS", "NS", "BS", "Tags", "AttributeDefinitions", "ItemCollectionMe
 # Ids and times; the states of changes, which take no time in one store and some in the other; and what Dynoxide lacks.
 NOT_COMPARED = {"TableId", "TableArn", "IndexArn", "CreationDateTime", "LastIncreaseDateTime", "LastDecreaseDateTime",
                 "NumberOfDecreasesToday", "LastUpdateToPayPerRequestDateTime", "TableStatus", "IndexStatus", "Backfilling",
-                "TableThroughputModeSummary", "WarmThroughput"}  # fmt: skip
+                "TableThroughputModeSummary", "WarmThroughput", "PrecedingSequenceNumber"}  # fmt: skip
 # Each server makes these up.
 ONLY_PRESENT = {"LatestStreamArn", "LatestStreamLabel", "StreamArn", "StreamLabel", "CreationRequestDateTime", "ShardId", "ShardIterator",
                 "NextShardIterator", "StartingSequenceNumber", "SequenceNumber", "eventID", "awsRegion", "ApproximateCreationDateTime",

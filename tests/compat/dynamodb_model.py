@@ -27,13 +27,13 @@ NOT_GENERATED = {"DescribeLimits", "DescribeEndpoints"}
 # These report that a feature is off, or switch it off; dynamodb_reference.py sends them.
 OF_FEATURES_THAT_ARE_OFF = {
     "GetResourcePolicy", "DeleteResourcePolicy", "DescribeContributorInsights", "ListContributorInsights", "UpdateContributorInsights",
-    "DescribeKinesisStreamingDestination", "ListExports", "DescribeExport", "ListImports", "DescribeImport", "ListGlobalTables",
+    "DescribeKinesisStreamingDestination", "ListImports", "DescribeImport", "ListGlobalTables",
     "DescribeGlobalTable", "DescribeGlobalTableSettings", "DescribeTableReplicaAutoScaling",
 }  # fmt: skip
-# Dynoxide lacks these, too; dynamodb_recovery.py sends them.
+# Dynoxide lacks these, too; dynamodb_recovery.py and dynamodb_exports.py send them.
 OF_RECOVERY = {
     "UpdateContinuousBackups", "DescribeContinuousBackups", "RestoreTableToPointInTime", "RestoreTableFromBackup", "CreateBackup",
-    "DescribeBackup", "ListBackups", "DeleteBackup",
+    "DescribeBackup", "ListBackups", "DeleteBackup", "ExportTableToPointInTime", "DescribeExport", "ListExports",
 }  # fmt: skip
 # Parameters of UpdateTable that Dynoxide lacks; dynamodb_replicas.py sends them.
 OF_REPLICAS = {"ReplicaUpdates", "MultiRegionConsistency"}

@@ -621,7 +621,6 @@ class Settings(OnNode):
             ("UpdateContinuousBackups", {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}),
             ("PutResourcePolicy", {"ResourceArn": self.arn, "Policy": "{}"}),
             ("EnableKinesisStreamingDestination", {"StreamArn": "arn:aws:kinesis:us-east-1:000000000000:stream/changes"}),
-            ("ExportTableToPointInTime", {"TableArn": self.arn, "S3Bucket": "exports"}),
             ("CreateGlobalTable", {"GlobalTableName": self.table, "ReplicationGroup": [{"RegionName": "us-east-1"}]}),
         ):  # fmt: skip
             self.assertIn(self.send(operation, **request).get("error"), (INVALID, "UnknownOperationException"), operation)

@@ -41,6 +41,10 @@ def refusals(kube: Kubernetes) -> str:
     wrong += [("spec.time", resource("DynamoRestore", "x", url=URL, time=time)) for time in ("2027-01-04T14:02:59", "Latest", "")]
     wrong += [("a time excludes a type", resource("DynamoRestore", "x", url=URL, time="latest", type="default")),
               ("spec.backup.log.days", clusters.cluster("x", backup={"log": {"url": URL, "days": 0}}))]
+    trigger = {"table": "orders", "url": "http://mail/", "startingPosition": "LATEST"}
+    wrong += [("spec.url", resource("DynamoTrigger", "x", **trigger | {"url": "mail"})),
+              ("55 characters", resource("DynamoTrigger", "x" * 56, **trigger)),
+              ("a field is unknown", resource("DynamoTrigger", "x", **trigger, BatchSize=1))]
     get = ["riak_kv.get"]
     wrong += [("name what to restore", resource("DynamoRestore", "x", url=URL, **selection))
               for selection in ({}, {"all": False}, {"time": "latest"}, {"all": True, "table": "orders"})]

@@ -19,13 +19,13 @@ from settings import ROOT, Section, check_or_write
 
 PAGE = ROOT / "docs" / "reference" / "metrics.md"
 SERIES = "node/api/usage/series.cc"
-OF_THE_OPERATOR = ("operator/", "common/kube/")
+OF_THE_OPERATOR, OF_TRIGGERS = ("operator/", "common/kube/"), "tools/dynamoctl/triggers/"
 NOT_METRICS = {"dynamo_node_id"}  # A field of Riak's /stats.
 
 STRING = r'"(?:[^"\\\n]|\\.)*"'
-TEXT = rf"(?:{STRING}\s*)+|k[A-Z]\w*"  # Literals that the compiler joins, or a constant.
+TEXT = rf"(?:{STRING}\s*)+|(?:admin::)?k[A-Z]\w*"  # Literals that the compiler joins, or a constant.
 CONSTANT = re.compile(rf"constexpr char (k\w+)\[\] =\s*((?:{STRING}\s*)+);")
-# `set` is how the reconciler of schedules registers its gauges of times.
+# `set` is how the reconcilers of schedules and triggers register their gauges.
 REGISTRATION = re.compile(rf'(?:[.>](counter|gauge|histogram)|\bset(?=\("dynamo_))\(\s*({TEXT}),\s*({TEXT})[,)]')
 # A metric whose series come and go is written as text.
 EXPOSITION = re.compile(r'"# HELP (dynamo_\w+) (.*)\\n"\s*"# TYPE \1 (\w+)')
@@ -43,7 +43,7 @@ def text_of(literals: str) -> str:
 
 def registered_in(source: str, constants: dict[str, str]) -> Iterator[Metric]:
     for kind, name, help_text in REGISTRATION.findall(source):
-        yield Metric(text_of(constants.get(name, name)), kind or "gauge", text_of(constants.get(help_text, help_text)))
+        yield Metric(text_of(constants.get(name.removeprefix("admin::"), name)), kind or "gauge", text_of(constants.get(help_text, help_text)))
     for name, help_text, kind in EXPOSITION.findall(source):
         yield Metric(name, kind, help_text)
 
@@ -64,21 +64,24 @@ def table_of(sources: dict[str, str]) -> str:
     constants = {name: text for source in sources.values() for name, text in CONSTANT.findall(source)}
     nodes = {metric.name: metric for metric in series_in(sources[SERIES])}
     operator: dict[str, Metric] = {}
+    triggers: dict[str, Metric] = {}
     for path, source in sources.items():
+        program = operator if path.startswith(OF_THE_OPERATOR) else triggers if path.startswith(OF_TRIGGERS) else nodes
         for metric in registered_in(source, constants):
-            (operator if path.startswith(OF_THE_OPERATOR) else nodes)[metric.name] = metric
+            program[metric.name] = metric
     mentioned = {name for source in sources.values() for name in re.findall(r'"(dynamo_\w*[a-z])"', source)}
-    if missed := mentioned - nodes.keys() - operator.keys() - NOT_METRICS:
+    if missed := mentioned - nodes.keys() - operator.keys() - triggers.keys() - NOT_METRICS:
         sys.exit(f"{__file__} finds no registration of {sorted(missed)}")
     rows = ["| metric | type | meaning |", "| --- | --- | --- |"]
-    for title, metrics in (("Nodes", nodes), ("Operator", operator)):
+    for title, metrics in (("Nodes", nodes), ("Operator", operator), ("Triggers", triggers)):
         rows.append(f"| **{title}** | | |")
         rows += [f"| `{metric.name}` | {metric.kind} | {metric.help.removesuffix('.')} |" for metric in sorted(metrics.values())]
     return "\n".join(rows) + "\n"
 
 
 def main(action: str = "") -> int:
-    paths = sorted(path for top in ("common", "node", "operator") for path in (ROOT / top).rglob("*") if path.suffix in (".cc", ".h"))
+    tops = ("common", "node", "operator", OF_TRIGGERS)
+    paths = sorted(path for top in tops for path in (ROOT / top).rglob("*") if path.suffix in (".cc", ".h"))
     table = table_of({str(path.relative_to(ROOT)): path.read_text() for path in paths})
     if action not in ("--check", "--write"):
         print(table, end="")

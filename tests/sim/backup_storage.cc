@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/env/backup_file_name.h"
+#include "common/base/backup_file_name.h"
 
 namespace dynamo::sim {
 namespace {
@@ -75,7 +75,8 @@ class SimBackupStorage : public BackupStorage {
 
 }  // namespace
 
-Result<std::shared_ptr<BackupStorage>> SimBackupStorages::Open(const std::string& url) {
+Result<std::shared_ptr<BackupStorage>> SimBackupStorages::OpenOnTerms(const std::string& url,
+                                                                      const StorageTerms& /*terms*/) {
   if (!url.starts_with("file:///") && !url.starts_with("s3://")) {
     return Fail(Errc::kInvalidArgument, "\"" + url + "\" must begin with file:/// or s3://");
   }

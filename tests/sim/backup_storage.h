@@ -61,7 +61,7 @@ class SimBackupStorages : public BackupStorages {
   SimBackupStorages(SimWorld* world, ProcessId process, Scope* scope, SimBackupFolders* folders)
       : world_(world), process_(process), scope_(scope), folders_(folders) {}
 
-  Result<std::shared_ptr<BackupStorage>> Open(const std::string& url) override;
+  Result<std::shared_ptr<BackupStorage>> OpenOnTerms(const std::string& url, const StorageTerms& terms) override;
 
  private:
   SimWorld* world_;

@@ -13,7 +13,7 @@ _CORE = ("node/core",) + _BASE
 _PROTOCOL = ("node/protocol",) + _CORE
 _ENV = ("node/env",) + _PROTOCOL
 
-_ADAPTER_USES = ("common/aws", "common/http", "common/kube", "common/tls") + _ENV
+_ADAPTER_USES = ("common/aws", "common/http", "common/s3", "common/kube", "common/tls") + _ENV
 _API_USES = ("common/admin", "common/aws", "common/tls", "common/users") + _ENV
 
 FILES_MAX = 40  # In one folder of the product.
@@ -38,6 +38,8 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "common/cli": ("common/cli",),
     "common/http": ("common/http",) + _BASE,
     "common/kube": ("common/kube", "common/http", "common/tls") + _BASE,
+    "common/s3": ("common/s3", "common/aws", "common/http") + _BASE,
+    "common/status": ("common/status", "common/admin") + _BASE,
     "common/tls": ("common/tls",) + _BASE,
     "common/users": ("common/users", "common/tls", "common/yaml") + _BASE,
     "common/yaml": ("common/yaml",) + _BASE,
@@ -49,7 +51,7 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "node/service": ("node/service",) + _ENV,  # node_service.cc connects the directories.
     **_rows("node/service", _ENV, "background membership", "topology", "base", "records", "journal", "replica",
             "antientropy handoff listing quorum", "consistent", "reap", "sites values/forward", "values/crdt values/object values/table",
-            "values/redis", "values", "backup global transfer", "recovery shard", "admin"),
+            "values/redis", "values", "backup global transfer", "recovery shard", "admin exports"),
     "node/adapter": _ADAPTER_USES,
     **_rows("node/adapter", _ADAPTER_USES, "loop", "backup host tcp", "rocksdb"),
     "node/api": ("node/api/net",) + _API_USES,
@@ -66,14 +68,14 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
 # Libraries that only some layers may use: (include prefix, layers, reason).
 _ABOVE_PROTOCOL = ("node/env", "node/service", "node/adapter", "node/api", "node", "tools", "tests")
 LIBRARY_LAYERS: tuple[tuple[str, tuple[str, ...], str], ...] = (
-    ("boost/asio", ("common/admin", "common/asio", "operator") + _ABOVE_PROTOCOL,
+    ("boost/asio", ("common/admin", "common/asio", "common/s3", "common/status", "operator") + _ABOVE_PROTOCOL,
      "core and protocol have no I/O; Asio may be used from node/env upwards"),
-    ("boost/beast/http", ("node/api", "operator", "tests"), "Beast is for the servers of HTTP; clients use common/http"),
-    ("boost/beast", ("node/api", "operator", "tools", "tests"), "HTTP belongs to node/api and to the operator's own pages"),
+    ("boost/beast/http", ("node/api", "common/status", "tests"), "Beast is for the servers of HTTP; clients use common/http"),
+    ("boost/beast", ("node/api", "common/status", "tools", "tests"), "HTTP belongs to node/api and to the pages of common/status"),
     ("cctz/", ("common/base", "operator/cluster"), "common/base/rfc3339.h parses times; only schedules have time zones"),
     ("curl/", ("common/http",), "common/http wraps libcurl"),
     ("httplib.h", ("operator", "tests"), "cpp-httplib blocks a thread per connection: only for the check of the operator's own pages"),
-    ("pugixml", ("node/adapter",), "only the answers of AWS are XML"),
+    ("pugixml", ("common/s3",), "only the answers of AWS are XML"),
     ("rocksdb/", ("node/adapter", "tests"), "storage is a port: only node/adapter uses RocksDB"),
 )
 

@@ -137,6 +137,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   AddSecretsCommand(app, &settings, &chosen);
   AddTableCommands(app, &settings, &chosen);
   AddTopCommand(app, &settings, &chosen);
+  AddTriggerCommand(app, &settings, &chosen);
   AddTypeCommands(app, &settings, &chosen);
   AddSiteCommands(app, &settings, &chosen);
   AddConfirmations(app);

@@ -36,6 +36,7 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddPasswordCommand(CLI::App& app, const Settings* settings, Chosen* chosen);  // hash-password
 void AddSecretsCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddTableCommands(CLI::App& app, const Settings* settings, Chosen* chosen);  // table, access-key
+void AddTriggerCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddDoctorCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddTopCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddRepairCommand(CLI::App& app, const Settings* settings, Chosen* chosen);

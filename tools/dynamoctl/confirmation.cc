@@ -27,7 +27,7 @@ std::string AskToRemoveSite(const CLI::App& command, const Settings& /*settings*
 }
 
 struct Irreversible {
-  const char *group, *name;
+  const char *group, *name;                                   // The name is nullptr if the group is the command.
   std::string (*question)(const CLI::App&, const Settings&);  // Empty: these arguments need no answer.
 };
 constexpr Irreversible kIrreversible[] = {
@@ -43,21 +43,28 @@ constexpr Irreversible kIrreversible[] = {
      [](const CLI::App&, const Settings&) {
        return std::string("A replaced member can never return with its data. Replace it?");
      }},
+    {"trigger", nullptr,
+     [](const CLI::App& command, const Settings&) {
+       return std::string(command.count("--discard-failed") == 0 ? ""
+                                                                 : "Discarded records are never delivered. Discard?");
+     }},
 };
+
+CLI::App* CommandOf(const CLI::App& app, const Irreversible& irreversible) {
+  CLI::App* const group = app.get_subcommand(irreversible.group);
+  return irreversible.name == nullptr ? group : group->get_subcommand(irreversible.name);
+}
 
 }  // namespace
 
 void AddConfirmations(CLI::App& app) {
   for (const Irreversible& each : kIrreversible)
-    app.get_subcommand(each.group)
-        ->get_subcommand(each.name)
-        ->add_flag("--yes")
-        ->description("Do not ask at a terminal");
+    CommandOf(app, each)->add_flag("--yes")->description("Do not ask at a terminal");
 }
 
 Status Confirm(const CLI::App& app, const Settings& settings, std::istream& in, std::ostream& terminal) {
   for (const Irreversible& each : kIrreversible) {
-    const CLI::App& command = *app.get_subcommand(each.group)->get_subcommand(each.name);
+    const CLI::App& command = *CommandOf(app, each);
     if (!command.parsed() || command.count("--yes") > 0) continue;
     const std::string question = each.question(command, settings);
     if (question.empty()) continue;

@@ -211,7 +211,7 @@ spec:
                   properties:
                     credentialsSecret: {type: string, maxLength: 253, description: "Name of a Secret with access-key-id, secret-access-key and, if they expire, session-token for backups in S3, and ca.crt if the authority of its certificate is a private one. Nodes read it again when it changes, and run without it."}
                     volumeClaim: {type: string, maxLength: 253, description: "Name of a PersistentVolumeClaim with access mode ReadWriteMany. All nodes mount it at /backups, for backups in file:///backups."}
-                    allowedUrls: {type: array, maxItems: 32, items: {type: string, minLength: 1, maxLength: 1000}, description: "Prefixes that the url of the log, and of a DynamoBackup, DynamoBackupSchedule or DynamoRestore of this cluster must have. Without the field every url is allowed."}
+                    allowedUrls: {type: array, maxItems: 32, items: {type: string, minLength: 1, maxLength: 1000}, description: "Prefixes that the url of the log, and of a DynamoBackup, DynamoBackupSchedule or DynamoRestore of this cluster must have, and the destination of an export of a table. A change restarts the nodes. Without the field every url is allowed."}
                     log:
                       type: object
                       description: "The log of all tables, from which they can be restored to any time. Removing the field stops the log, and keeps its files."
@@ -319,14 +319,15 @@ spec:
                         'backup-bytes-per-second', 'backup-credentials-folder', 'backup-log-backlog-bytes', 'backup-s3-ca-file', 'backup-s3-encryption',
                         'backup-s3-endpoint', 'backup-s3-region', 'capacity', 'clock-ahead-max-ms', 'clock-cache-entries', 'closing', 'config', 'create-timeout-ms',
                         'data-dir', 'departure-grace-ms', 'drain-timeout-ms', 'dynamodb-allowed-origins', 'dynamodb-enforce-throughput', 'dynamodb-port',
-                        'gossip-interval-ms', 'gossip-timeout-ms', 'hedge-after-min-ms', 'hint-bytes-max', 'hint-retry-ms', 'http-port', 'insecure', 'listen-address',
-                        'log-level', 'memory-budget-bytes', 'name', 'object-bytes-max', 'pb-port', 'peer-port', 'probe-interval-ms', 'probe-timeout-ms',
-                        'reap-age-min-ms', 'reap-bytes-per-second', 'reap-clock-entries-max', 'reap-interval-ms', 'redis-cluster', 'redis-cluster-host', 'redis-port',
-                        'replica-timeout-ms', 'request-timeout-max-ms', 'request-timeout-ms', 'requests-in-flight-max', 'secrets', 'secure-referer-check',
-                        'seed-retry-max-ms', 'seed-retry-min-ms', 'seeds', 'seeds-dns', 'seeds-kubernetes', 'shards', 'siblings-max', 'site-compare-interval-ms',
-                        'site-member-wait-ms', 'site-port', 'site-queue-bytes-max', 'slow-request-ms', 'sst-file-bytes', 'stream-retention-ms', 'suspicion-timeout-ms',
-                        'sync-interval-ms', 'tls-admin', 'tls-admin-folder', 'tls-client', 'tls-client-folder', 'tls-peer', 'tls-peer-folder', 'tls-reload-interval-ms',
-                        'tls-site-folder', 'transfer-bytes-per-second', 'transfer-max-concurrent', 'upgrade-final-after-ms', 'volumes-encrypted', 'zone'
+                        'export-allowed-urls', 'gossip-interval-ms', 'gossip-timeout-ms', 'hedge-after-min-ms', 'hint-bytes-max', 'hint-retry-ms', 'http-port',
+                        'insecure', 'listen-address', 'log-level', 'memory-budget-bytes', 'name', 'object-bytes-max', 'pb-port', 'peer-port', 'probe-interval-ms',
+                        'probe-timeout-ms', 'reap-age-min-ms', 'reap-bytes-per-second', 'reap-clock-entries-max', 'reap-interval-ms', 'redis-cluster',
+                        'redis-cluster-host', 'redis-port', 'replica-timeout-ms', 'request-timeout-max-ms', 'request-timeout-ms', 'requests-in-flight-max', 'secrets',
+                        'secure-referer-check', 'seed-retry-max-ms', 'seed-retry-min-ms', 'seeds', 'seeds-dns', 'seeds-kubernetes', 'shards', 'siblings-max',
+                        'site-compare-interval-ms', 'site-member-wait-ms', 'site-port', 'site-queue-bytes-max', 'slow-request-ms', 'sst-file-bytes',
+                        'stream-retention-ms', 'stream-split-bytes', 'stream-split-records-per-second', 'suspicion-timeout-ms', 'sync-interval-ms', 'tls-admin',
+                        'tls-admin-folder', 'tls-client', 'tls-client-folder', 'tls-peer', 'tls-peer-folder', 'tls-reload-interval-ms', 'tls-site-folder',
+                        'transfer-bytes-per-second', 'transfer-max-concurrent', 'upgrade-final-after-ms', 'volumes-encrypted', 'zone'
                         ].filter(name, c[?name].hasValue()).size())].all(unknown, unknown[0] <= (oldSelf.hasValue() ? unknown[1] : 0))
                   properties:
                     http-port: {x-kubernetes-int-or-string: true, maxLength: 1000, description: "Port of the HTTP API.", x-kubernetes-validations: [{rule: "string(self) == '8098'", message: "must be 8098; for another port, create a Service with targetPort http"}]}
@@ -394,6 +395,9 @@ spec:
                     reap-clock-entries-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     reap-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     stream-retention-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    stream-split-records-per-second: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
+                    stream-split-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    export-allowed-urls: {x-kubernetes-preserve-unknown-fields: true, description: See docs/reference/settings.md.}
                     upgrade-final-after-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     dynamodb-enforce-throughput: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     site-queue-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}

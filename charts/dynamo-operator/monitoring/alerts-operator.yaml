@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: 'No operator is the leader: DynamoClusters are not reconciled'
       - alert: DynamoOperatorFails
-        expr: sum by (namespace, controller) (rate(controller_runtime_reconcile_total{controller=~"dynamo(cluster|backups|restores|backupschedules|buckettypes|users)",result="error"}[10m])) > 0
+        expr: sum by (namespace, controller) (rate(controller_runtime_reconcile_total{controller=~"dynamo(cluster|backups|restores|backupschedules|buckettypes|triggers|users)",result="error"}[10m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -24,7 +24,7 @@ groups:
       - alert: DynamoOperatorBehind
         # A replica that does not lead fills its queues, and takes nothing from them.
         expr: |
-          max by (namespace, name) (workqueue_depth{name=~"dynamo(cluster|backups|restores|backupschedules|buckettypes|users)"}
+          max by (namespace, name) (workqueue_depth{name=~"dynamo(cluster|backups|restores|backupschedules|buckettypes|triggers|users)"}
             and on (job, instance) leader_election_master_status{name="dynamo-operator"} == 1) > 10
         for: 15m
         labels: {severity: warning}
@@ -60,3 +60,27 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The schedule {{ $labels.namespace }}/{{ $labels.name }} has completed no backup although one was due six hours ago'
+      - alert: DynamoTriggerNotReady
+        expr: max by (namespace, name) (dynamo_operator_trigger_ready) < 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The trigger {{ $labels.namespace }}/{{ $labels.name }} does not run, does not answer or cannot deliver'
+      - alert: DynamoTriggerBehind
+        expr: max by (namespace, name) (dynamo_operator_trigger_lag_seconds) > 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The trigger {{ $labels.namespace }}/{{ $labels.name }} is more than an hour behind, and its stream keeps records for a day'
+      - alert: DynamoTriggerHasFailedRecords
+        expr: max by (namespace, name) (dynamo_operator_trigger_failed_records) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The trigger {{ $labels.namespace }}/{{ $labels.name }} has stored {{ $value }} failed records'
+      - alert: DynamoTriggerLostRecords
+        expr: time() - (max by (namespace, name) (dynamo_operator_trigger_last_gap_timestamp_seconds) > 0) < 24 * 3600
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The trigger {{ $labels.namespace }}/{{ $labels.name }} has missed changes of its table'

@@ -20,6 +20,21 @@ spec:
       interval: {{ .interval }}
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_instance], targetLabel: cluster}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ $name }}-triggers
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "dynamo-operator.labels" $ | nindent 4 }}{{ with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels: {app.kubernetes.io/name: dynamo-trigger}
+  {{- if $.Values.clusterWide }}
+  namespaceSelector: {any: true}
+  {{- end }}
+  podMetricsEndpoints:
+    - {port: metrics, path: /metrics, interval: {{ .interval }}}
 {{- end }}
 {{- if or .podMonitors .rules .dashboards }}
 ---

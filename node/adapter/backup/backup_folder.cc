@@ -12,7 +12,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "node/env/backup_file_name.h"
+#include "common/base/backup_file_name.h"
 
 namespace dynamo {
 namespace {

@@ -1,14 +1,13 @@
 #include "node/adapter/backup/thread_backup_storages.h"
 
 #include <functional>
-#include <initializer_list>
 #include <utility>
 #include <vector>
 
+#include "common/base/backup_file_name.h"
+#include "common/s3/backup_url.h"
 #include "node/adapter/backup/backup_folder.h"
-#include "node/adapter/backup/backup_url.h"
 #include "node/env/async/awaited.h"
-#include "node/env/backup_file_name.h"
 
 namespace dynamo {
 namespace {
@@ -57,29 +56,23 @@ class ThreadBackupStorage final : public BackupStorage {
   BlockingCalls* calls_;
 };
 
-std::string SettingOr(const std::string& setting, const AwsCredentials::Environment& environment,
-                      std::initializer_list<const char*> variables) {
-  return setting.empty() ? AwsCredentials::FirstVariable(environment, variables) : setting;
-}
-
 }  // namespace
 
 ThreadBackupStorages::ThreadBackupStorages(Scope* scope, Clock* clock, const BackupStorageSettings& settings,
                                            AwsCredentials::Environment environment, S3Options s3)
     : scope_(scope), clock_(clock), s3_(std::move(s3)) {
-  s3_.endpoint = SettingOr(settings.s3_endpoint, environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
-  s3_.region = SettingOr(settings.s3_region, environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});
-  if (s3_.region.empty()) s3_.region = "us-east-1";
+  s3_.SetServer(settings.s3_endpoint, settings.s3_region, environment);
   s3_.encryption = settings.s3_encryption;
   s3_.client.ca_file = settings.s3_ca_file;
   credentials_ =
       std::make_shared<AwsCredentials>(settings.credentials_directory, s3_.region, std::move(environment), s3_.client);
 }
 
-Result<std::shared_ptr<BackupStorage>> ThreadBackupStorages::Open(const std::string& url) {
+Result<std::shared_ptr<BackupStorage>> ThreadBackupStorages::OpenOnTerms(const std::string& url,
+                                                                         const StorageTerms& terms) {
   Result<BackupUrl> parsed = ParseBackupUrl(url);
   if (!parsed) return Fail(std::move(parsed.error()));
-  if (const auto known = opened_.find(url); known != opened_.end()) return known->second.storage;
+  if (const auto known = opened_.find({url, terms}); known != opened_.end()) return known->second.storage;
   std::erase_if(opened_, [](const auto& entry) { return entry.second.storage.use_count() == 1; });
   Opened opened{std::make_unique<BlockingCalls>(scope_->executor()), nullptr};
   if (parsed->bucket.empty()) {
@@ -87,12 +80,15 @@ Result<std::shared_ptr<BackupStorage>> ThreadBackupStorages::Open(const std::str
         std::make_shared<const BackupFolder>(std::move(parsed->path)), scope_, clock_, opened.calls.get());
   } else {
     if (Status any = credentials_->Check(); !any) return Fail(std::move(any.error()));
-    auto bucket = S3Bucket::Make(std::move(parsed->bucket), std::move(parsed->path), s3_, credentials_);
+    S3Options options = s3_;
+    if (!terms.encryption.empty()) options.encryption = terms.encryption;
+    options.owner = terms.owner;
+    auto bucket = S3Bucket::Make(std::move(parsed->bucket), std::move(parsed->path), std::move(options), credentials_);
     if (!bucket) return Fail(std::move(bucket.error()));
     opened.storage =
         std::make_shared<ThreadBackupStorage<S3Bucket>>(std::move(*bucket), scope_, clock_, opened.calls.get());
   }
-  return opened_.emplace(url, std::move(opened)).first->second.storage;
+  return opened_.emplace(std::pair(url, terms), std::move(opened)).first->second.storage;
 }
 
 }  // namespace dynamo

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "node/adapter/backup/aws_credentials.h"
-#include "node/adapter/backup/s3_bucket.h"
+#include "common/s3/aws_credentials.h"
+#include "common/s3/s3_bucket.h"
 #include "node/adapter/loop/blocking_calls.h"
 #include "node/env/async/scope.h"
 #include "node/env/backup_storage.h"
@@ -30,7 +30,7 @@ class ThreadBackupStorages final : public BackupStorages {
   ThreadBackupStorages(Scope* scope, Clock* clock, const BackupStorageSettings& settings,
                        AwsCredentials::Environment environment, S3Options s3 = {});
 
-  Result<std::shared_ptr<BackupStorage>> Open(const std::string& url) override;
+  Result<std::shared_ptr<BackupStorage>> OpenOnTerms(const std::string& url, const StorageTerms& terms) override;
 
   // For a call that never returns, as on a network file system whose server is gone.
   static constexpr std::chrono::minutes kCallTimeout{15};
@@ -47,7 +47,7 @@ class ThreadBackupStorages final : public BackupStorages {
     std::shared_ptr<BackupStorage> storage;
   };
   // By URL: those in use, and the last one, which keeps its connections.
-  std::map<std::string, Opened> opened_;
+  std::map<std::pair<std::string, StorageTerms>, Opened> opened_;
 };
 
 }  // namespace dynamo

@@ -45,6 +45,7 @@ HttpResponse JsonError(const Error& error) {
 
 constexpr std::string_view kOperationsPath = "/operations/";
 constexpr std::string_view kNodesPath = "/nodes/";
+constexpr std::string_view kExportsPath = "/exports/";
 constexpr std::string_view kTablesPath = "/tables/";
 constexpr std::string_view kClientPath = "/client/";
 constexpr std::string_view kByNamePath = "/by-name/";
@@ -313,9 +314,15 @@ Async<HttpResponse> AdminApi::Answer(HttpRequest request) {
     if (request.method() == beast_http::verb::put) co_return co_await PutLog(std::move(request.body()));
     co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows GET, HEAD, PUT");
   }
+  if (path == "/exports" && sources_.start_export) {
+    if (request.method() == beast_http::verb::put) co_return co_await StartExport(std::move(request.body()));
+    co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows PUT");
+  }
   if (request.method() != beast_http::verb::get && request.method() != beast_http::verb::head) {
     co_return TextResponse(HttpStatus::method_not_allowed, "this resource allows GET, HEAD");
   }
+  if (path.starts_with(kExportsPath) && sources_.load_export)
+    co_return co_await GetExport(path.substr(kExportsPath.size()));
   if (IsConsolePath(path)) co_return AnswerConsole(request);
   if (path == "/topology") co_return TopologyUnless(request[beast_http::field::if_none_match]);
   if (path == "/figures") co_return Statistics(ParseTarget(target));
@@ -368,7 +375,7 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
       {Errc::kNotFound,
        "no such resource: available are /healthz /readyz /metrics /identity /topology /members /hints /disk /figures "
        "/locate /safety /roots /plan /backups /operations /operations/{id} /nodes/{node}/{resource} /client/{resource} "
-       "/backup-log /sites /tables /tables/{name} /usage /clients /findings /console"});
+       "/backup-log /exports /exports/{id} /sites /tables /tables/{name} /usage /clients /findings /console"});
 }
 
 // The topology can be large, and is asked for often while partitions move: see If-None-Match.
@@ -494,6 +501,18 @@ Async<HttpResponse> AdminApi::PutLog(std::string body) {
   // Its own status is 503, which asks for a retry.
   if (!log && log.error().code == Errc::kWrongCluster) log.error().code = Errc::kConflict;
   co_return log ? Json(HttpStatus::ok, ToJson(ToAdmin(*log))) : JsonError(log.error());
+}
+
+Async<HttpResponse> AdminApi::StartExport(std::string body) {
+  const auto wanted = admin::FromJson<admin::ExportOrder>(body);
+  if (!wanted) co_return JsonError(wanted.error());
+  const auto started = co_await sources_.start_export(*wanted);
+  co_return started ? Json(HttpStatus::ok, ToJson(*started)) : JsonError(started.error());
+}
+
+Async<HttpResponse> AdminApi::GetExport(std::string id) {
+  const auto found = co_await sources_.load_export(std::move(id));
+  co_return found ? Json(HttpStatus::ok, ToJson(*found)) : JsonError(found.error());
 }
 
 Async<HttpResponse> AdminApi::Safety(HttpRoute route) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/admin/exports.h"
 #include "common/admin/findings.h"
 #include "common/admin/types.h"
 #include "common/base/metrics.h"
@@ -58,6 +59,9 @@ class AdminApi {
     RecoveryHandler* recovery = nullptr;
     const ClientRegister* client_register = nullptr;
     const table::TableHandler* tables = nullptr;
+    // As in dynamodb/recovery/export_orders.h; for /exports.
+    std::function<Async<Result<admin::Export>>(admin::ExportOrder)> start_export = {};
+    std::function<Async<Result<admin::Export>>(std::string)> load_export = {};
   };
   explicit AdminApi(Sources sources)
       : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}
@@ -79,6 +83,8 @@ class AdminApi {
   Async<HttpResponse> Usage(HttpRoute route, std::shared_ptr<const User> user);
   // An empty name lists all tables.
   Async<HttpResponse> DescribeTable(std::string name);
+  Async<HttpResponse> StartExport(std::string body);
+  Async<HttpResponse> GetExport(std::string id);
   // /nodes/NODE/PATH: what the member answers to PATH; *: what each member answers.
   Async<HttpResponse> CallMembers(HttpRequest request);
   Async<HttpResponse> CallAllMembers(AdminCall call);

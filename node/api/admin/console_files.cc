@@ -1,10 +1,10 @@
 #include "node/api/admin/console_files.h"
 
-#include <zlib.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
+
+#include "node/protocol/gzip.h"
 
 namespace dynamo {
 namespace {
@@ -22,24 +22,6 @@ const char* TypeOfFile(std::string_view path) {
   if (path.ends_with(".js")) return "text/javascript; charset=utf-8";
   if (path.ends_with(".svg")) return "image/svg+xml";
   return "text/plain; charset=utf-8";
-}
-
-// In gzip's format; empty if zlib fails.
-std::string Gzipped(std::string_view bytes) {
-  constexpr int kGzip = 16 + MAX_WBITS, kMemoryLevel = 8;
-  z_stream stream{};
-  if (deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, kGzip, kMemoryLevel, Z_DEFAULT_STRATEGY) != Z_OK) {
-    return {};
-  }
-  std::string out(deflateBound(&stream, bytes.size()), '\0');
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));  // Which zlib only reads.
-  stream.avail_in = static_cast<uInt>(bytes.size());
-  stream.next_out = reinterpret_cast<Bytef*>(out.data());
-  stream.avail_out = static_cast<uInt>(out.size());
-  const bool complete = deflate(&stream, Z_FINISH) == Z_STREAM_END;
-  out.resize(complete ? stream.total_out : 0);
-  deflateEnd(&stream);
-  return out;
 }
 
 }  // namespace
@@ -77,10 +59,10 @@ HttpResponse AnswerConsole(const HttpRequest& request) {
   response.set("Referrer-Policy", "same-origin");
   response.body() = file->bytes;
   if (std::string_view(request[beast_http::field::accept_encoding]).find("gzip") != std::string_view::npos) {
-    if (std::string compressed = Gzipped(file->bytes); !compressed.empty()) {
-      response.set(beast_http::field::content_encoding, "gzip");
-      response.body() = std::move(compressed);
-    }
+    GzipWriter gzip(GzipWriter::Effort::kUsual);
+    gzip.Add(file->bytes);
+    response.set(beast_http::field::content_encoding, "gzip");
+    response.body() = gzip.Finish();
   }
   return response;
 }

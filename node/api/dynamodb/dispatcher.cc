@@ -20,7 +20,7 @@ constexpr size_t kSmallRequestBytes = 16u << 10;
 // clang-format off
 constexpr std::string_view kOperationsNotOffered[] = {
     "CancelBulkOperation", "CreateGlobalTable", "DescribeBulkOperation", "DisableKinesisStreamingDestination",
-    "EnableKinesisStreamingDestination", "ExportTableToPointInTime", "ImportTable", "ListBulkOperations",
+    "EnableKinesisStreamingDestination", "ImportTable", "ListBulkOperations",
     "PutResourcePolicy", "SearchVectors", "StartBulkPutItems", "UpdateGlobalTable", "UpdateGlobalTableSettings",
     "UpdateKinesisStreamingDestination", "UpdateTableReplicaAutoScaling",
 };
@@ -119,6 +119,9 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
       {"DescribeBackup", shapes::kOnlyBackup, DescribeBackup, kItems, kReads},
       {"DeleteBackup", shapes::kOnlyBackup, DeleteBackup, kItems},
       {"ListBackups", shapes::kListBackups, ListBackups, kThisSite, kReads},
+      {"ExportTableToPointInTime", shapes::kExportTable, ExportTableToPointInTime, kThisSite},
+      {"DescribeExport", shapes::kOnlyExport, DescribeExport, kItems, kReads},
+      {"ListExports", shapes::kListExports, ListExports, kThisSite, kReads},
       {"DescribeContributorInsights", shapes::kDescribeContributorInsights, ContributorInsights, kAnyReplica, kReads},
       {"UpdateContributorInsights", shapes::kUpdateContributorInsights, ContributorInsights, kAnyReplica},
       {"GetResourcePolicy", shapes::kGetResourcePolicy, ResourcePolicy, kAnyReplica, kReads},
@@ -126,10 +129,8 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
       {"DescribeKinesisStreamingDestination", shapes::kOnlyTable, DescribeKinesisStreamingDestination, kAnyReplica,
        kReads},
       {"ListContributorInsights", {}, ListNothing, kThisSite, kReads},
-      {"ListExports", {}, ListNothing, kThisSite, kReads},
       {"ListImports", {}, ListNothing, kThisSite, kReads},
       {"ListGlobalTables", {}, ListNothing, kThisSite, kReads},
-      {"DescribeExport", shapes::kOnlyExport, FindNothing, kThisSite, kReads},
       {"DescribeImport", shapes::kOnlyImport, FindNothing, kThisSite, kReads},
       {"DescribeGlobalTable", shapes::kOnlyGlobalTable, FindNothing, kThisSite, kReads},
       {"DescribeGlobalTableSettings", shapes::kOnlyGlobalTable, FindNothing, kThisSite, kReads},

@@ -12,10 +12,26 @@ constexpr size_t kMessageBytesMax = 16u << 10;
 std::string_view NamespaceOf(std::string_view type) {
   if (type == "ValidationException") return "com.amazon.coral.validate";
   if (type == "ThrottlingException") return "com.amazon.coral.availability";
-  for (const std::string_view own :
-       {"Conditional", "Resource", "Limit", "Provisioned", "Internal", "Table", "Transaction", "Idempotent",
-        "Duplicate", "Expired", "Trimmed", "Policy", "Backup", "Export", "Import", "GlobalTable", "ContinuousBackups",
-        "PointInTime", "InvalidRestoreTime"}) {
+  for (const std::string_view own : {"Conditional",
+                                     "Resource",
+                                     "Limit",
+                                     "Provisioned",
+                                     "Internal",
+                                     "Table",
+                                     "Transaction",
+                                     "Idempotent",
+                                     "Duplicate",
+                                     "Expired",
+                                     "Trimmed",
+                                     "Policy",
+                                     "Backup",
+                                     "Export",
+                                     "Import",
+                                     "GlobalTable",
+                                     "ContinuousBackups",
+                                     "PointInTime",
+                                     "InvalidRestoreTime",
+                                     "InvalidExportTime"}) {
     if (type.starts_with(own)) return "com.amazonaws.dynamodb.v20120810";
   }
   return "com.amazon.coral.service";
@@ -33,7 +49,7 @@ void WriteThrottling(std::string_view type, const Throttling& throttling, std::s
 std::string WithDetails(std::string body, const Error& error) {
   WriteString(ReplaceInvalidUtf8(error.message.substr(0, kMessageBytesMax)), &body);
   if (const auto* exception = error.As<Exception>()) {
-    if (!exception->item.empty()) WriteItem(exception->item, Member("Item", &body));
+    if (!exception->item.empty()) WriteItemJson(exception->item, Member("Item", &body));
     if (!exception->reasons.empty()) *Member("CancellationReasons", &body) += exception->reasons;
   }
   return body;

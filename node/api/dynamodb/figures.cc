@@ -94,7 +94,7 @@ bool AsksForCollectionMetrics(const Request& request, const table::Schema& schem
 std::string CollectionMetricsOf(const table::Schema& schema, std::string_view item) {
   const table::Path partition_key[] = {{{schema.key.front().name}}};
   std::string metrics = R"({"SizeEstimateRangeGB":[0.0,1.0])";
-  WriteItem(table::Project(item, partition_key), Member("ItemCollectionKey", &metrics));
+  WriteItemJson(table::Project(item, partition_key), Member("ItemCollectionKey", &metrics));
   return metrics + '}';
 }
 

@@ -1,10 +1,11 @@
-// Converts between DynamoDB's JSON and encoded values. Answers are written straight from the encoding, without a tree.
+// Converts between DynamoDB's JSON and encoded values.
 #pragma once
 
 #include <string>
 #include <string_view>
 
 #include "node/api/dynamodb/parameter.h"
+#include "node/core/table/item/json_writer.h"
 #include "node/core/table/item/value.h"
 
 namespace dynamo::dynamodb {
@@ -20,14 +21,11 @@ inline size_t JsonBytesFor(size_t bytes) { return bytes + bytes / 2 + 512; }
 inline constexpr size_t kJsonGrowthMax = 40;
 // A page of several items or records ends early if its JSON would be longer.
 inline constexpr size_t kPageJsonBytesMax = 8u << 20;
-// Close to the length, but takes a pass over the value.
-size_t MeasureJson(table::Value value);
 
-// These append to `out`.
-void WriteString(std::string_view text, std::string* out);
-void WriteItem(std::string_view item, std::string* out);
-// A comma, unless an object or array has just begun. Returns `out`, for the value.
-std::string* Next(std::string* out);
-std::string* Member(std::string_view name, std::string* out);
+using table::MeasureJson;
+using table::Member;
+using table::Next;
+using table::WriteItemJson;
+using table::WriteString;
 
 }  // namespace dynamo::dynamodb

@@ -94,12 +94,17 @@ Async<Answer> DescribeBackup(Request* request);
 Async<Answer> DeleteBackup(Request* request);
 Async<Answer> ListBackups(Request* request);
 
+// export_operations.cc
+Async<Answer> ExportTableToPointInTime(Request* request);
+Async<Answer> DescribeExport(Request* request);
+Async<Answer> ListExports(Request* request);
+
 // absent_features.cc. The first two serve the question, and the operation that switches the feature off.
 Async<Answer> ContributorInsights(Request* request);
 Async<Answer> ResourcePolicy(Request* request);
 Async<Answer> DescribeKinesisStreamingDestination(Request* request);
 Async<Answer> DescribeTableReplicaAutoScaling(Request* request);
-// For the lists and the descriptions of exports, imports and global tables.
+// For the lists and the descriptions of imports and global tables.
 Async<Answer> ListNothing(Request* request);
 Async<Answer> FindNothing(Request* request);
 

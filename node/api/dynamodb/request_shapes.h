@@ -363,6 +363,32 @@ inline constexpr auto kRestoreTableToPointInTime = Joined({{"SourceTableArn", &k
                                                            {"RestoreDateTime", &kDate}},
                                                           kOfRestores);
 
+// ---- Exports
+
+inline constexpr Shape kExportArn{kString, 37, 1024}, kBucketName{kString, 0, 255}, kBucketPrefix{kString, 0, 1024},
+    kKmsKey{kString, 1, 2048}, kExportToken{kString, 1, 1024}, kListedExports{kInteger, 1, 25};
+inline constexpr Shape kSseAlgorithm = Choice("AES256, KMS"), kExportFormat = Choice("DYNAMODB_JSON, ION"),
+                       kExportType = Choice("FULL_EXPORT, INCREMENTAL_EXPORT"),
+                       kExportView = Choice("NEW_IMAGE, NEW_AND_OLD_IMAGES");
+inline constexpr ShapeMember kOfIncrement[] = {
+    {"ExportFromTime", &kDate}, {"ExportToTime", &kDate}, {"ExportViewType", &kExportView}};
+inline constexpr Shape kIncrement = Structure("IncrementalExportSpecification", kOfIncrement);
+inline constexpr ShapeMember kExportTable[] = {{"TableArn", &kTableName, kRequired},
+                                               {"ExportTime", &kDate},
+                                               {"ClientToken", &kExportToken},
+                                               {"S3Bucket", &kBucketName, kRequired},
+                                               {"S3BucketOwner", &kText},
+                                               {"S3Prefix", &kBucketPrefix},
+                                               {"S3SseAlgorithm", &kSseAlgorithm},
+                                               {"S3SseKmsKeyId", &kKmsKey},
+                                               {"ExportFormat", &kExportFormat},
+                                               {"ExportType", &kExportType},
+                                               {"IncrementalExportSpecification", &kIncrement},
+                                               {"FilterSpecification", &kRefused}};
+inline constexpr ShapeMember kOnlyExport[] = {{"ExportArn", &kExportArn, kRequired}};
+inline constexpr ShapeMember kListExports[] = {
+    {"TableArn", &kTableName}, {"MaxResults", &kListedExports}, {"NextToken", &kText}};
+
 // ---- Features that are off
 
 inline constexpr Shape kInsightsAction = Choice("ENABLE, DISABLE");
@@ -372,8 +398,7 @@ inline constexpr auto kUpdateContributorInsights =
            {{"ContributorInsightsAction", &kInsightsAction, kRequired}, {"ContributorInsightsMode", &kText}});
 inline constexpr ShapeMember kGetResourcePolicy[] = {{"ResourceArn", &kResource, kRequired}};
 inline constexpr ShapeMember kDeleteResourcePolicy[] = {kGetResourcePolicy[0], {"ExpectedRevisionId", &kText}};
-inline constexpr ShapeMember kOnlyExport[] = {{"ExportArn", &kText, kRequired}},
-                             kOnlyImport[] = {{"ImportArn", &kText, kRequired}},
+inline constexpr ShapeMember kOnlyImport[] = {{"ImportArn", &kText, kRequired}},
                              kOnlyGlobalTable[] = {{"GlobalTableName", &kIndexName, kRequired}};
 
 }  // namespace dynamo::dynamodb::shapes

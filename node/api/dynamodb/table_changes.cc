@@ -153,12 +153,10 @@ Status ChangeStream(Parameter given, Parameter settings, WallMicros now, table::
     stream->state = table::State::kDeleting;
     return {};
   }
-  const Parameter tag = settings["Tags"]["dynamo:stream-shards"];
-  const uint32_t shards = tag ? IntegerIn<uint32_t>(Trimmed(tag.text())).value_or(0) : 1;
-  if (shards < 1 || shards > table::Stream::kShardsMax)
-    return InvalidValues("The tag dynamo:stream-shards must be a number from 1 to {}", table::Stream::kShardsMax);
+  const Result<uint32_t> shards = LeastShardsIn(settings);
+  if (!shards) return Fail(shards.error());
   definition->latest_stream_label = table::LabelOfStream(now);
-  stream = {0, definition->latest_stream_label, view.find("OLD") != view.npos, view.starts_with("NEW"), shards, now};
+  stream = {0, definition->latest_stream_label, view.find("OLD") != view.npos, view.starts_with("NEW"), *shards, now};
   return {};
 }
 

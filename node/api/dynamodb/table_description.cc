@@ -196,10 +196,10 @@ json::object TtlDescriptionOf(const table::Definition& definition) {
 }
 
 json::object TaskDescriptionOf(const table::Task& task, const table::Schema& schema) {
-  constexpr const char* kKinds[] = {"delete-table", "delete-index",  "build-index",    "apply-ttl",
-                                    "free-space",   "enable-stream", "disable-stream", "close-stream"};
+  constexpr const char* kKinds[] = {"delete-table",  "delete-index",   "build-index",  "apply-ttl",   "free-space",
+                                    "enable-stream", "disable-stream", "close-stream", "split-stream"};
   const table::Index* const index = schema.IndexWithId(task.index_id);
-  return {{"kind", kKinds[static_cast<size_t>(std::min(task.kind, table::Task::Kind::kCloseStream))]},
+  return {{"kind", kKinds[static_cast<size_t>(std::min(task.kind, table::Task::Kind::kSplitStream))]},
           {"table", task.table},
           {"index", index != nullptr ? index->name : ""},
           {"percent", 100 * PrefixOfKey(task.next_key) / kPrefixes}};

@@ -1,5 +1,6 @@
 #include "node/api/dynamodb/table_settings.h"
 
+#include "common/base/text.h"
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/request_shapes.h"
 #include "node/api/http/json_text.h"
@@ -136,8 +137,17 @@ Status AddTags(Parameter tags, json::value* settings) {
   for (const Parameter tag : tags.elements()) {
     all[tag["Key"].text()] = tag["Value"].text();
     if (all.size() > kTagsMax) return InvalidValues("Too many tags: a table can have {}", kTagsMax);
+    if (tag["Key"].text() != kShardsTag) continue;
+    if (const Result<uint32_t> shards = LeastShardsIn(*settings); !shards) return Fail(shards.error());
   }
   return {};
+}
+
+Result<uint32_t> LeastShardsIn(Parameter settings) {
+  const Parameter tag = settings["Tags"][kShardsTag];
+  const uint32_t shards = tag ? IntegerIn<uint32_t>(Trimmed(tag.text())).value_or(0) : 1;
+  if (shards >= 1 && shards <= table::Stream::kShardsMax) return shards;
+  return InvalidValues("The tag {} must be a number from 1 to {}", kShardsTag, table::Stream::kShardsMax);
 }
 
 }  // namespace dynamo::dynamodb

@@ -14,6 +14,7 @@
 namespace dynamo::dynamodb {
 
 inline constexpr std::string_view kDefaultKey = "alias/aws/dynamodb";  // Of KMS.
+inline constexpr std::string_view kShardsTag = "dynamo:stream-shards";
 
 json::value SettingsOf(const table::Definition& definition);
 bool IsProvisioned(Parameter settings);
@@ -25,6 +26,8 @@ Status ApplySettings(Parameter request, bool creates, WallMicros now, json::valu
 // `index`: the creation or the update of a global index.
 Status ApplyIndexSettings(Parameter index, json::value* settings);
 Status AddTags(Parameter tags, json::value* settings);
+// By the tag kShardsTag.
+Result<uint32_t> LeastShardsIn(Parameter settings);
 
 // Creates the member if it is absent.
 json::object& ObjectIn(json::value* parent, std::string_view name);

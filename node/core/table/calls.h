@@ -584,7 +584,8 @@ struct SwapDefinition {
   static auto Fields(auto& self) { return std::tie(self.expected, self.next, self.begins_changes); }
 };
 
-// Replaces the value of its key, and returns the new version. kConflict: the key has another version.
+// Replaces the value of its key, and returns the new version. An empty value deletes the key. kConflict: the key has
+// another version.
 struct SwapRecord {
   static constexpr Verb kVerb = Verb::kSwapRecord;
   using Reply = consistent::Version;

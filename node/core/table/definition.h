@@ -63,21 +63,33 @@ struct Index {
   }
 };
 
+// Divides each shard of a stream into equally many (stream_shards.h).
+struct Split {
+  uint32_t shards = 0;  // In all, afterwards.
+  WallMicros created_us = 0;
+  State state = State::kCreating;  // kActive: the earlier shards are closed.
+  Revision since = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.shards, self.created_us, self.state, self.since); }
+};
+
 struct Stream {
-  static constexpr uint32_t kShardsMax = 64;
+  static constexpr uint32_t kShardsMax = 64;  // At its start.
 
   uint64_t id = 0;    // As that of an index.
   std::string label;  // Names the stream among those of its table's name.
   bool has_old_images = false, has_new_images = false;
-  uint32_t shards = 1;
+  uint32_t shards = 1;  // At its start.
   WallMicros created_us = 0;
   State state = State::kActive;
   // A partition adds records while its fence is in this interval, without `until` (rule 10).
   Revision since = 0, until = UINT64_MAX;
+  std::vector<Split> splits = {};
 
+  bool is_splitting() const { return !splits.empty() && splits.back().state != State::kActive; }
   static auto Fields(auto& self) {
     return std::tie(self.id, self.label, self.has_old_images, self.has_new_images, self.shards, self.created_us,
-                    self.state, self.since, self.until);
+                    self.state, self.since, self.until, self.splits);
   }
 };
 
@@ -222,7 +234,7 @@ struct Definition {
   bool settled() const {
     const auto is_active = [](const Index& index) { return index.state == State::kActive; };
     return state == State::kActive && ttl_changing_since == 0 && std::ranges::all_of(schema.indexes, is_active) &&
-           (!schema.stream || schema.stream->state == State::kActive);
+           (!schema.stream || (schema.stream->state == State::kActive && !schema.stream->is_splitting()));
   }
   static auto Fields(auto& self) {
     return std::tie(self.name, self.schema, self.state, self.ttl_changing_since, self.created_us, self.settings,
@@ -241,7 +253,8 @@ struct Task {
     kPurge,
     kEnableStream,
     kDisableStream,
-    kCloseStream
+    kCloseStream,
+    kSplitStream
   };
   Kind kind = Kind::kPurge;
   std::string table;

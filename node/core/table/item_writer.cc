@@ -3,6 +3,7 @@
 #include "node/core/table/expression/document.h"
 #include "node/core/table/item/codec.h"
 #include "node/core/table/seals.h"
+#include "node/core/table/stream_shards.h"
 
 namespace dynamo::table {
 namespace {
@@ -62,7 +63,7 @@ void ItemWriter::PlanRecord(std::string_view old, bool expires, ItemChange* chan
                                              : Event::kModify;
   const StreamRecord record{event, Project(old.empty() ? change->item : old, KeyPaths(schema_, nullptr)),
                             stream->has_new_images ? change->item : "", Item(stream->has_old_images ? old : "")};
-  const KeyName shard = layout_.Shard(stream->id, PrefixOfKey(change->key) * stream->shards / kPrefixes);
+  const KeyName shard = layout_.Shard(stream->id, ShardOfRecord(*stream, PrefixOfKey(change->key), fenced()));
   change->relayed.push_back({.bucket = shard.bucket, .key = shard.key, .record = Encode(record)});
 }
 

@@ -126,6 +126,8 @@ class Layout {
     return InCatalog("restore/", table_id ? std::to_string(*table_id) : "");
   }
   KeyName StateOfLog() const { return InCatalog("log", ""); }
+  KeyName RunningExports() const { return InCatalog("exports", ""); }
+  KeyName EndedExport(std::string_view id) const { return InCatalog("export/", id); }
   KeyName TaskOf(Revision revision, uint64_t count) const {
     return InPartition(BucketKind::kTasks, kCatalogPartition, {revision, count});
   }

@@ -697,8 +697,16 @@ class ProcedureRun {
       if (entry.key <= ValueAt(0)) continue;
       writer_.Apply(entry.changes, entry.item);
       PutAt(0, entry.key);
+      CountRecord(entry);
     }
     return Done();
+  }
+
+  // A stream's record is the last change.
+  void CountRecord(const FeedEntry& entry) const {
+    if (surroundings_->delivered == nullptr || entry.changes.empty()) return;
+    const IndexChange& last = entry.changes.back();
+    if (!last.record.empty()) ++(*surroundings_->delivered)[{IdOf(last.bucket), PrefixOfKey(last.key)}];
   }
 
   Result<std::optional<Definition>> Serve(SwapDefinition swap) {
@@ -750,7 +758,7 @@ class ProcedureRun {
   Result<consistent::Version> Serve(SwapRecord swap) {
     if (VersionAt(0) != swap.expected) return Fail(Errc::kConflict, "a record of the catalog has changed");
     view_->UseReserve();
-    PutAt(0, std::move(swap.value));
+    swap.value.empty() ? view_->Delete(0) : PutAt(0, std::move(swap.value));
     return view_->version();
   }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string_view>
 
 #include "node/core/consistent/view.h"
@@ -11,6 +12,9 @@ namespace dynamo::table {
 
 // For so long, a committed transaction answers for its token.
 inline constexpr WallMicros kTokenMicros = 600'000'000;
+
+// By the stream's id and the prefix of the shard.
+using RecordsOfShards = std::map<std::pair<uint64_t, uint32_t>, uint64_t>;
 
 // What a procedure learns from the leader's node, and tells it.
 struct Surroundings {
@@ -26,6 +30,8 @@ struct Surroundings {
 
   Followers* followers = nullptr;  // nullptr: none is behind.
   TimePoint steady_now{};          // For them.
+
+  RecordsOfShards* delivered = nullptr;  // Counts what arrives at the shards of streams. May be nullptr.
 
   uint64_t backlog_max = UINT64_MAX;  // For a reader of the feed (rule R9).
 

@@ -1,5 +1,7 @@
 #include "node/core/table/tasks.h"
 
+#include <span>
+
 namespace dynamo::table {
 
 namespace {
@@ -15,6 +17,13 @@ std::optional<Task::Kind> TaskOfStream(Revision revision, const std::optional<St
   if (after->state != State::kDeleting || before->state == State::kDeleting) return std::nullopt;
   after->until = revision;
   return Task::Kind::kDisableStream;
+}
+
+// Rule 26. What holds for the fences and feeds at one revision also holds at the earlier ones.
+void EndSplits(Revision through, Stream* stream) {
+  for (Split& split : stream->splits) {
+    if (split.since <= through) split.state = State::kActive;
+  }
 }
 
 }  // namespace
@@ -35,6 +44,10 @@ std::vector<Task> TasksOfChange(const Layout& layout, Revision revision, const D
     const Stream& stream = next != nullptr ? *next : *before.schema.stream;
     tasks.push_back(
         {*kind, before.name, before.schema.id, stream.id, revision, {}, /*fenced=*/next == nullptr, {}, stream.label});
+  }
+  if (next != nullptr && before.schema.stream && next->splits.size() > before.schema.stream->splits.size()) {
+    for (Split& split : std::span(next->splits).subspan(before.schema.stream->splits.size())) split.since = revision;
+    tasks.push_back({Kind::kSplitStream, before.name, before.schema.id, next->id, revision});
   }
   // The table may stay, so these purges wait for the fences.
   if (const auto& replica = before.schema.replica;
@@ -68,8 +81,10 @@ bool IsWanted(const Task& task, const Definition& definition) {
   if (definition.schema.id != task.table_id) return false;
   if (definition.state == State::kDeleting) return task.kind == Task::Kind::kDropTable;
   if (task.kind == Task::Kind::kApplyTtl) return definition.ttl_changing_since == task.revision;
-  if (const std::optional<Stream>& stream = definition.schema.stream; stream && stream->id == task.index_id)
+  if (const std::optional<Stream>& stream = definition.schema.stream; stream && stream->id == task.index_id) {
+    if (task.kind == Task::Kind::kSplitStream) return stream->is_splitting();
     return stream->state == (task.kind == Task::Kind::kEnableStream ? State::kCreating : State::kDeleting);
+  }
   const Index* const index = definition.schema.IndexWithId(task.index_id);
   return index != nullptr &&
          index->state == (task.kind == Task::Kind::kBuildIndex ? State::kCreating : State::kDeleting);
@@ -84,6 +99,7 @@ std::optional<Definition> AfterTask(const Task& task, Definition definition) {
   if (task.kind == Task::Kind::kApplyTtl) definition.ttl_changing_since = 0;
   if (task.kind == Task::Kind::kEnableStream) definition.schema.stream->state = State::kActive;
   if (task.kind == Task::Kind::kDisableStream) definition.schema.stream.reset();
+  if (task.kind == Task::Kind::kSplitStream) EndSplits(task.revision, &*definition.schema.stream);
   return definition;
 }
 

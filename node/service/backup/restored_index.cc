@@ -19,9 +19,8 @@ namespace {
 constexpr Duration kWorksFor = std::chrono::seconds(10);
 // Reads and messages are small: owners that get more at once than they write in time seem to be down.
 constexpr size_t kReadsAtOnce = 2;
-constexpr uint64_t kReadBytes = 1u << 20;     // Compressed; at least one block.
-constexpr uint64_t kRecordsBytes = 1u << 20;  // Of one read, not compressed; at least one block.
-constexpr size_t kMessageBytes = 1u << 20;    // At least one object.
+constexpr uint64_t kRecordsBytes = BlockRange::kBytesMax;
+constexpr size_t kMessageBytes = 1u << 20;  // At least one object.
 constexpr int kMessageRecords = 1000;
 constexpr Duration kOwnerTimeout = std::chrono::seconds(30);
 constexpr Duration kTryOwnersFor = std::chrono::seconds(20);
@@ -136,31 +135,6 @@ void OnDamage(Work* work, const std::string& file, const Error& error, size_t ob
   if (work->counts.failure().empty()) work->counts.set_failure(file + ": " + error.message);
 }
 
-// Blocks that one read gets, because they follow each other in a pack.
-struct BlockRange {
-  int first = 0;
-  int end = 0;
-  uint64_t bytes = 0;
-  uint64_t records_bytes = 0;  // Not compressed.
-};
-
-BlockRange RangeFrom(const Work& work, int first) {
-  BlockRange range{first, first, 0};
-  for (; range.end < work.index.blocks_size(); ++range.end) {
-    const peer::BackupBlock& block = work.index.blocks(range.end);
-    const peer::BackupBlock& begin = work.index.blocks(first);
-
-    const bool follows = block.pack() == begin.pack() && block.offset() == begin.offset() + range.bytes;
-    const bool fits =
-        range.bytes + block.bytes() <= kReadBytes && range.records_bytes + block.records_bytes() <= kRecordsBytes;
-    const bool wanted = !work.entries[static_cast<size_t>(range.end)].empty();
-    if (range.end > first && !(follows && fits && wanted)) break;
-    range.bytes += block.bytes();
-    range.records_bytes += block.records_bytes();
-  }
-  return range;
-}
-
 Async<std::vector<peer::BackupRecord>> ReadBlocks(WorkPtr work, BlockRange range) {
   std::vector<peer::BackupRecord> all;
   const peer::BackupBlock& first = work->index.blocks(range.first);
@@ -178,12 +152,7 @@ Async<std::vector<peer::BackupRecord>> ReadBlocks(WorkPtr work, BlockRange range
   }
   for (int i = range.first; i < range.end; ++i) {
     const std::vector<uint32_t>& entries = work->entries[static_cast<size_t>(i)];
-    const peer::BackupBlock& block = work->index.blocks(i);
-    const uint64_t at = block.offset() - first.offset();
-    auto records = !stored ? Result<std::vector<peer::BackupRecord>>(Fail(stored.error()))
-                   : at < stored->size()
-                       ? RecordsOf(std::string_view(*stored).substr(at, block.bytes()), work->index, entries)
-                       : Fail(Errc::kCorrupt, "cut off");
+    auto records = stored ? RecordsInRange(*stored, work->index, range, i, entries) : Fail(stored.error());
     if (!records) {
       OnDamage(work.get(), pack, records.error(), entries.size());
       continue;
@@ -280,7 +249,7 @@ Async<Result<std::vector<peer::BackupRecord>>> ReadBucketOfIndex(LocalShard* sha
   if (Status read = co_await ReadIndex(work); !read) co_return Fail(std::move(read.error()));
   std::vector<peer::BackupRecord> found;
   for (BlockRange range; range.end < work->index.blocks_size();) {
-    range = RangeFrom(*work, range.end);
+    range = RangeFrom(work->index, work->entries, range.end);
     const std::vector<peer::BackupRecord> records = co_await ReadBlocks(work, range);
     if (work->again) co_return Fail(*work->again);
     if (work->counts.failed() > 0) co_return Fail(Errc::kCorrupt, work->counts.failure());
@@ -317,7 +286,7 @@ Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::Restore
       ++next;
       continue;
     }
-    const BlockRange range = RangeFrom(*work, next);
+    const BlockRange range = RangeFrom(work->index, work->entries, next);
     reading.Spawn(RestoreBlocks(work, range));
     next = range.end;
     co_await reading.WaitBelow(kReadsAtOnce);

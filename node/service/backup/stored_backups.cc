@@ -7,6 +7,8 @@
 #include <ctime>
 #include <utility>
 
+#include "node/env/async/task_group.h"
+
 namespace dynamo {
 namespace {
 
@@ -84,6 +86,21 @@ Async<Result<std::vector<std::string>>> ListFiles(BackupStoragePtr storage, std:
   auto names = co_await storage->List(std::move(folder));
   if (!names) co_return Fail(std::move(names.error()));
   co_return FilesOfThisFolder(std::move(*names));
+}
+
+Async<Status> DeleteFolder(Scope* scope, BackupStoragePtr storage, std::string folder) {
+  constexpr size_t kDeletionsAtOnce = 8;
+  const auto names = co_await storage->List(std::move(folder));
+  if (!names) co_return Fail(names.error());
+  for (size_t next = 0; next < names->size();) {
+    std::vector<Async<Status>> deletions;
+    while (next < names->size() && deletions.size() < kDeletionsAtOnce)
+      deletions.push_back(storage->Delete((*names)[next++]));
+    for (const Status& deleted : co_await AwaitAll(scope, std::move(deletions))) {
+      if (!deleted) co_return deleted;
+    }
+  }
+  co_return Status{};
 }
 
 Async<Status> CheckSameFolder(BackupStoragePtr storage, std::string file) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/base/time.h"
+#include "node/env/async/scope.h"
 #include "node/env/backup_storage.h"
 #include "node/protocol/backup_files.h"
 
@@ -46,6 +47,9 @@ class ChangesInFile {
 
 // As BackupStorage::List, without the files of other backup folders inside this one.
 Async<Result<std::vector<std::string>>> ListFiles(BackupStoragePtr storage, std::string folder);
+
+// Deletes all files below the folder. `scope` outlives the call.
+Async<Status> DeleteFolder(Scope* scope, BackupStoragePtr storage, std::string folder);
 
 // Whether this node sees a file that the node of the job has written. kNotFound: it has another folder.
 Async<Status> CheckSameFolder(BackupStoragePtr storage, std::string file);

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "common/base/headroom.h"
 #include "common/base/time.h"
@@ -47,6 +49,9 @@ struct ServiceConfig {
   size_t hint_batch = 512;                      // Hints that are delivered together.
   size_t hint_batch_bytes = 1u << 20;
   Duration stream_retention = std::chrono::hours(24);
+  // A stream splits above this rate in one of its shards, or above this size on one node; 0: never.
+  uint32_t stream_split_records_per_second = 500;
+  uint64_t stream_split_bytes = uint64_t{1} << 30;
   uint32_t requests_in_flight_max = 4096;  // Per shard; further requests are shed.
   uint32_t key_waiters_max = 1024;         // Writers queued for one key; further writes are shed.
   // A coordinator remembers the ids of forwarded requests, so that a duplicated frame has
@@ -117,6 +122,8 @@ struct ServiceConfig {
   uint64_t backup_bytes_per_second = 0;    // Read by a backup, written by a restore, per shard; 0: unlimited.
   uint64_t log_backlog_bytes = 0;          // Of changes that wait for the log or a backup; 0: by the size of the disk.
   Duration log_round_interval = std::chrono::seconds(10), log_day = std::chrono::hours(24);  // Shorter in tests.
+  std::vector<std::string> export_allowed_urls;  // Prefixes of the destinations of exports. Empty: all are allowed.
+  size_t export_buffer_bytes = 4u << 20;         // Of each of an export's buffers. Smaller in tests.
 };
 
 }  // namespace dynamo

@@ -4,6 +4,7 @@
 
 #include "node/core/table/own_replica.h"
 #include "node/core/table/replication.h"
+#include "node/core/table/stream_shards.h"
 #include "node/env/async/task_group.h"
 
 namespace dynamo::table {
@@ -93,6 +94,7 @@ Async<Result<Definition>> ReplicaChanges::Add(TablePtr table, NewReplica replica
 
   Invite invite{table->definition, replica.needs_encryption};
   invite.table.settings = std::move(replica.settings);
+  if (std::optional<Stream>& stream = invite.table.schema.stream) stream = WithoutSplits(*stream);
   if (!invite.table.replication) {
     const ReplicaId self = shard->env.random->Secret() | 1;
     const ListedReplica first{self, shard->sites().name, table->definition.next_rank(), ReplicaPhase::kActive};
@@ -179,11 +181,11 @@ Async<Result<Definition>> ReplicaChanges::Replace(TablePtr table, Definition nex
         if (next.schema.IndexWithId(index.id) != nullptr) index.settings.clear();
       }
     }
-    const std::optional<Stream>& before = table->schema().stream;
-    if (Encode(definition->schema.stream) == Encode(before)) {
-      definition->schema.stream = next.schema.stream;
-      definition->latest_stream_label = next.latest_stream_label;
-    }
+    const Bytes before = Encode(table->schema().stream);
+    if (Encode(next.schema.stream) == before) return Status();
+    if (Encode(definition->schema.stream) != before) return Status(InUse("The stream has changed meanwhile"));
+    definition->schema.stream = next.schema.stream;
+    definition->latest_stream_label = next.latest_stream_label;
     return Status();
   };
   Result<Definition> stored = co_await context_->ChangeDefinition(table, std::move(follow), deadline);

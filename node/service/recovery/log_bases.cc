@@ -1,6 +1,5 @@
 #include "node/service/recovery/log_bases.h"
 
-#include "node/env/async/task_group.h"
 #include "node/service/backup/backup_creation.h"
 #include "node/service/backup/backup_deletion.h"
 #include "node/service/values/table/leader_job.h"
@@ -10,7 +9,6 @@ namespace dynamo {
 namespace {
 
 constexpr int kTidiesOfADay = 144;
-constexpr size_t kDeletionsAtOnce = 8;
 constexpr Duration kCatalogAwaitedFor = std::chrono::minutes(10);
 
 BackupProgressPtr JobInLog(const peer::LogState& state, std::string base) {
@@ -18,20 +16,6 @@ BackupProgressPtr JobInLog(const peer::LogState& state, std::string base) {
   progress->job.url = LogUrlOf(state.url());
   progress->job.backup = std::move(base);
   return progress;
-}
-
-Async<Status> DeleteFolder(Scope* scope, BackupStoragePtr storage, std::string folder) {
-  const auto names = co_await storage->List(std::move(folder));
-  if (!names) co_return Fail(names.error());
-  for (size_t next = 0; next < names->size();) {
-    std::vector<Async<Status>> deletions;
-    while (next < names->size() && deletions.size() < kDeletionsAtOnce)
-      deletions.push_back(storage->Delete((*names)[next++]));
-    for (const Status& deleted : co_await AwaitAll(scope, std::move(deletions))) {
-      if (!deleted) co_return deleted;
-    }
-  }
-  co_return Status{};
 }
 
 }  // namespace

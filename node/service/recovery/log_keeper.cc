@@ -35,12 +35,14 @@ LogStatus StatusOfLog(const peer::LogState& state, WallMicros now) {
   return status;
 }
 
-LogKeeper::LogKeeper(const BackupNode* node, LogRecord* record, Backups::RunRestore restore)
+LogKeeper::LogKeeper(const BackupNode* node, LogRecord* record, Backups::RunRestore restore,
+                     std::function<void()> on_refresh)
     : shard_(node->shard),
       record_(record),
       rounds_(node, record, [this] { bases_.OnRound(); }),
       bases_(node, record, [this] { rounds_.Hurry(); }),
       restores_(node, record, std::move(restore)),
+      on_refresh_(std::move(on_refresh)),
       lag_(shard_->env.metrics->gauge("dynamo_table_log_lag_seconds",
                                       "Age of the latest time to which the log can restore tables; 0 without a log.")),
       ahead_(shard_->env.metrics->gauge("dynamo_table_log_ahead_seconds",
@@ -60,6 +62,7 @@ void LogKeeper::OnRecord(const table::Record& record) {
   rounds_.Wake();
   bases_.OnState();
   restores_.Wake();
+  on_refresh_();
   if (!std::exchange(measures_, true))
     Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] {
       Measure();

@@ -11,8 +11,9 @@ LogStatus StatusOfLog(const peer::LogState& state, WallMicros now);
 
 class LogKeeper {
  public:
-  // The pointers outlive it, and are of shard 0.
-  LogKeeper(const BackupNode* node, LogRecord* record, Backups::RunRestore restore);
+  // The pointers outlive it, and are of shard 0. `on_refresh` is called every few seconds in a cluster that has had a
+  // log.
+  LogKeeper(const BackupNode* node, LogRecord* record, Backups::RunRestore restore, std::function<void()> on_refresh);
 
  private:
   // After each refresh of the catalog.
@@ -28,6 +29,7 @@ class LogKeeper {
   LogRounds rounds_;
   LogBases bases_;
   TableRestores restores_;
+  std::function<void()> on_refresh_;
   Gauge &lag_, &ahead_, &holes_, &current_;
   bool measures_ = false;
   std::optional<Bytes> stored_settings_;  // nullopt: they have not been read yet.

@@ -1,4 +1,4 @@
-// Renders the StatefulSet of one rack. Its pods comply with the restricted pod security standard.
+// Renders the StatefulSet of one rack.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -11,6 +11,7 @@
 #include "common/base/site_name.h"
 #include "operator/cluster/objects/merge_template.h"
 #include "operator/cluster/objects/objects.h"
+#include "operator/cluster/objects/pod_parts.h"
 #include "operator/cluster/objects/template_hash.h"
 #include "operator/cluster/placement.h"
 #include "operator/cluster/spec/memory_budget.h"
@@ -22,10 +23,8 @@ namespace {
 using kube::Object;
 namespace json = kube::json;
 
-constexpr int kImageUser = 65532;    // As in the Dockerfile.
 constexpr int kTokenSeconds = 3607;  // The kubelet renews it long before its expiration.
 
-Object Variable(const std::string& name, const std::string& value) { return {{"name", name}, {"value", value}}; }
 Object FromField(const std::string& name, const char* path) {
   return {{"name", name}, {"valueFrom", {{"fieldRef", {{"fieldPath", path}}}}}};
 }
@@ -150,6 +149,7 @@ json::array DecidedEnvironment(const RenderInput& input, const RackSpec& rack) {
     out.push_back(Variable("DYNAMO_LOGIN", kLoginDirectory));
     out.push_back(Variable("DYNAMO_HTTP", fmt::format("localhost:{}", kHttpPort)));
   }
+  if (!spec.export_urls.empty()) out.push_back(Variable("DYNAMO_EXPORT_ALLOWED_URLS", spec.export_urls));
   if (input.backup_authority)
     out.push_back(Variable("DYNAMO_BACKUP_S3_CA_FILE", fmt::format("{}/ca.crt", kBackupCredentialsDirectory)));
   return out;
@@ -198,25 +198,14 @@ Object BeforeItStops(const ClusterSpec& spec) {
   return {{"preStop", {{"sleep", {{"seconds", seconds}}}}}};
 }
 
-// OpenShift assigns each namespace its own range of user and group IDs and rejects pods that set
-// others.
-Object SecurityContext(bool openshift) {
-  Object out{{"runAsNonRoot", true}, {"seccompProfile", {{"type", "RuntimeDefault"}}}};
-  if (openshift) return out;
-  for (const char* id : {"runAsUser", "runAsGroup", "fsGroup"}) out[id] = kImageUser;
-  out["fsGroupChangePolicy"] = "OnRootMismatch";
-  return out;
-}
-
 Object Container(const RenderInput& input, const RackSpec& rack) {
   const ClusterSpec& spec = *input.spec;
-  const std::string image = spec.image.empty() ? fmt::format("{}:{}", input.default_image, spec.version) : spec.image;
   const auto port = [](const char* name, int number) { return Object{{"name", name}, {"containerPort", number}}; };
   json::array ports{port("http", kHttpPort), port("pb", kPbPort), port("peer", kPeerPort), port("admin", kAdminPort)};
   for (const auto& [api, number] : spec.ClientPorts()) ports.push_back(port(api.c_str(), number));
   if (spec.IsSite()) ports.push_back(port("sites", kSitePort));
   return {{"name", "node"},
-          {"image", image},
+          {"image", ImageOf(spec, input.default_image)},
           {"imagePullPolicy", "IfNotPresent"},
           // Reports in the pod's status why a node failed to start.
           {"terminationMessagePolicy", "FallbackToLogsOnError"},
@@ -232,10 +221,7 @@ Object Container(const RenderInput& input, const RackSpec& rack) {
           {"startupProbe", Probe("/healthz", 1, 3600)},
           {"livenessProbe", Probe("/healthz", 10, 6)},
           {"readinessProbe", Probe("/readyz", 1, 2)},
-          {"securityContext",
-           {{"allowPrivilegeEscalation", false},
-            {"readOnlyRootFilesystem", true},
-            {"capabilities", {{"drop", json::array{"ALL"}}}}}},
+          {"securityContext", ContainerSecurityContext()},
           {"volumeMounts", Mounts(spec)}};
 }
 
@@ -307,7 +293,7 @@ Object PodSpec(const RenderInput& input, const RackSpec& rack) {
           // The variables of a Service named "dynamo" would be read as settings of the node.
           {"enableServiceLinks", false},
           {"terminationGracePeriodSeconds", spec.termination_grace_seconds},
-          {"securityContext", SecurityContext(input.openshift)},
+          {"securityContext", PodSecurityContext(input.openshift)},
           {"imagePullSecrets", spec.image_pull_secrets},
           {"affinity", spec.affinity.empty() ? AntiAffinity(spec) : spec.affinity},
           {"tolerations", spec.tolerations},

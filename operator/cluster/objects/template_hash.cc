@@ -42,6 +42,7 @@ std::string TemplateHashOf(const ClusterSpec& spec, const RackSpec& rack) {
   if (spec.named.token) fields["adminToken"] = true;
   if (!spec.backup_credentials_secret.empty()) fields["backupCredentialsSecret"] = spec.backup_credentials_secret;
   if (!spec.backup_volume_claim.empty()) fields["backupVolumeClaim"] = spec.backup_volume_claim;
+  if (!spec.export_urls.empty() && !spec.RunsEarlierRelease()) fields["exportUrls"] = spec.export_urls;
   if (!spec.pod_template.empty()) fields["podTemplate"] = spec.pod_template;
   // Clouds give a pod the role of its account when it is created.
   if (!spec.service_account_annotations.empty()) fields["serviceAccount"] = spec.service_account_annotations;

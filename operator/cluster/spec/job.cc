@@ -11,6 +11,7 @@
 #include "common/admin/restore_outcome.h"
 #include "common/base/hash.h"
 #include "common/base/text.h"
+#include "common/base/url_prefix.h"
 #include "operator/cluster/spec/spec.h"
 
 namespace dynamo::op {
@@ -20,30 +21,6 @@ using kube::StringAt;
 
 constexpr size_t kGapsReported = 20;  // The node has all of them.
 constexpr WallMicros kApiClockOffsetMax = 5 * WallMicros{60'000'000};
-
-// Nodes decode percent signs and drop blanks at the ends. An S3 server may take a backslash for a slash.
-bool LeadsUp(std::string_view path) {
-  const std::string decoded = PercentDecode(path, /*plus_is_space=*/false);
-  for (size_t begin = 0; begin < decoded.size();) {
-    const size_t end = std::min(decoded.find_first_of("/\\", begin), decoded.size());
-    if (Trimmed(std::string_view(decoded).substr(begin, end - begin)) == "..") return true;
-    begin = end + 1;
-  }
-  return false;
-}
-
-std::string_view WithoutEndSlashes(std::string_view url) {
-  while (url.ends_with('/')) url.remove_suffix(1);
-  return url;
-}
-
-// By whole parts of the path.
-bool IsBelow(std::string_view url, std::string_view prefix) {
-  prefix = WithoutEndSlashes(prefix);
-  if (!url.starts_with(prefix)) return false;
-  const std::string_view rest = url.substr(prefix.size());
-  return (rest.empty() || rest.starts_with('/')) && !LeadsUp(rest);
-}
 
 std::string StatisticsOf(const admin::Backup& job, bool replace) {
   std::string text = CountText(job.objects, "object");
@@ -94,6 +71,17 @@ kube::json::array OwnedBy(const kube::Object& owner, const kube::Resource& resou
                                 {"name", kube::NameOf(owner)},
                                 {"uid", kube::UidOf(owner)}});
   return owners;
+}
+
+bool IsOwner(const kube::Object& owner, const kube::Object& object) {
+  return std::ranges::any_of(kube::ArrayAt(object, "metadata.ownerReferences"), [&owner](const auto& each) {
+    return StringAt(each.get_object(), "uid") == kube::UidOf(owner);
+  });
+}
+
+bool IsOrphan(const kube::Object& object) {
+  return kube::ArrayAt(object, "metadata.ownerReferences").empty() &&
+         kube::LabelOf(object, kManagedByLabel) == kOperatorName;
 }
 
 const kube::Resource& DynamoBackups() {

@@ -36,6 +36,9 @@ std::string FirstRestoreName(const std::string& cluster);
 
 // The owner references of an object that is deleted together with `owner`.
 kube::json::array OwnedBy(const kube::Object& owner, const kube::Resource& resource);
+bool IsOwner(const kube::Object& owner, const kube::Object& object);
+// An object of the operator without an owner. Tools that restore a namespace drop the references to owners.
+bool IsOrphan(const kube::Object& object);
 
 inline bool IsEndOfJob(const std::string& state) {
   return state == "Complete" || state == "Partial" || state == "Failed";

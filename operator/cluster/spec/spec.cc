@@ -522,6 +522,20 @@ Status ReadMonitoring(const Object& object, ClusterSpec* spec) {
   return {};
 }
 
+// A prefix that the setting cannot hold is left out, and thus allows no export.
+std::string ExportUrlsOf(const Object& object) {
+  if (Find(object, "spec.backup.allowedUrls") == nullptr) return "";
+  std::string urls;
+  for (const json::value& each : kube::ArrayAt(object, "spec.backup.allowedUrls")) {
+    const std::string_view prefix = each.is_string() ? std::string_view(each.get_string()) : "";
+    const bool is_url = prefix.starts_with("s3://") || prefix.starts_with("file:///");
+    if (!is_url || prefix.find_first_of(", \t\r\n$") != prefix.npos) continue;
+    if (!urls.empty()) urls += ',';
+    urls += prefix;
+  }
+  return urls.empty() ? "none" : urls;
+}
+
 }  // namespace
 
 const kube::Resource& DynamoClusters() {
@@ -562,6 +576,7 @@ Result<ClusterSpec> ParseSpec(const Object& object) {
   if (const std::string type = StringAt(object, "spec.service.type"); !type.empty()) spec.service_type = type;
   spec.backup_credentials_secret = StringAt(object, "spec.backup.credentialsSecret");
   spec.backup_volume_claim = StringAt(object, "spec.backup.volumeClaim");
+  spec.export_urls = ExportUrlsOf(object);
   spec.restore_url = StringAt(object, "spec.restoreFrom.url");
   spec.restore_backup = StringAt(object, "spec.restoreFrom.backup");
   spec.restore_time = StringAt(object, "spec.restoreFrom.time");

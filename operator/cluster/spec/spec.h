@@ -121,8 +121,9 @@ struct ClusterSpec {
   std::string tls_rotate_token;              // A change requests a new certificate authority.
   std::string backup_credentials_secret;     // Holds the keys for S3; empty: there is none.
   std::string backup_volume_claim;           // Shared by all nodes; empty: there is none.
-  std::string restore_url, restore_backup;   // What a new cluster begins with; an empty backup: the latest.
-  std::string restore_time;                  // Of its tables, which then come from the log.
+  std::string export_urls;  // The nodes' setting export-allowed-urls; empty: spec.backup allows every URL.
+  std::string restore_url, restore_backup;  // What a new cluster begins with; an empty backup: the latest.
+  std::string restore_time;                 // Of its tables, which then come from the log.
   bool has_log = false;
   bool restores_found_log = false;               // spec.backup.log.whenFound is Restore.
   std::string cluster_domain = "cluster.local";  // DNS domain of the Kubernetes cluster, not from the resource.
@@ -144,6 +145,9 @@ struct ClusterSpec {
   Security NamedSecurity() const;
   // Sets what new pods get in a cluster that has reached this. It depends on tls_peer_mode.
   void Use(const Security& reached);
+
+  // Whether the image is known to have neither triggers nor exports.
+  bool RunsEarlierRelease() const { return image.empty() && version.starts_with("0.3."); }
 
   std::string HeadlessName() const { return name + "-nodes"; }
   std::string AuthorityName() const { return name + "-ca"; }

@@ -114,3 +114,37 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: shop, name: nightly, severity: critical}
             exp_annotations: {summary: "The schedule shop/nightly has completed no backup although one was due six hours ago"}
+
+  - name: a trigger falls behind, stores a failed record, and misses changes
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_operator_trigger_ready{namespace="shop",name="mail"}', values: '1x9 0x100 1x1500'}
+      - {series: 'dynamo_operator_trigger_lag_seconds{namespace="shop",name="mail"}', values: '0x9 0+60x100 0x1500'}
+      - {series: 'dynamo_operator_trigger_failed_records{namespace="shop",name="mail"}', values: '0x110 2x1500'}
+      - {series: 'dynamo_operator_trigger_last_gap_timestamp_seconds{namespace="shop",name="mail"}', values: '0x110 6600x1500'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: DynamoTriggerNotReady, exp_alerts: []}
+      - eval_time: 30m
+        alertname: DynamoTriggerNotReady
+        exp_alerts:
+          - exp_labels: {namespace: shop, name: mail, severity: warning}
+            exp_annotations: {summary: "The trigger shop/mail does not run, does not answer or cannot deliver"}
+      - {eval_time: 60m, alertname: DynamoTriggerBehind, exp_alerts: []}
+      - eval_time: 90m
+        alertname: DynamoTriggerBehind
+        exp_alerts:
+          - exp_labels: {namespace: shop, name: mail, severity: critical}
+            exp_annotations: {summary: "The trigger shop/mail is more than an hour behind, and its stream keeps records for a day"}
+      - {eval_time: 100m, alertname: DynamoTriggerHasFailedRecords, exp_alerts: []}
+      - eval_time: 120m
+        alertname: DynamoTriggerHasFailedRecords
+        exp_alerts:
+          - exp_labels: {namespace: shop, name: mail, severity: warning}
+            exp_annotations: {summary: "The trigger shop/mail has stored 2 failed records"}
+      - {eval_time: 100m, alertname: DynamoTriggerLostRecords, exp_alerts: []}
+      - eval_time: 120m
+        alertname: DynamoTriggerLostRecords
+        exp_alerts:
+          - exp_labels: {namespace: shop, name: mail, severity: critical}
+            exp_annotations: {summary: "The trigger shop/mail has missed changes of its table"}
+      - {eval_time: 1600m, alertname: DynamoTriggerLostRecords, exp_alerts: []}

@@ -58,7 +58,7 @@ def library(name: str, folder: str, inputs: list[pathlib.Path], make: Callable[[
 
 
 def make_venv(folder: pathlib.Path) -> None:
-    pip_install(folder, "--no-compile", "boto3", "pynamodb", "celery", "aws-lambda-powertools")
+    pip_install(folder, "--no-compile", "boto3", "pynamodb", "celery", "aws-lambda-powertools", "duckdb")
 
 
 def python(name: str, *steps: str, origin: str = "PyPI") -> Client:

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "node/core/table/partiql/statement.h"
+#include "node/core/table/stream_shards.h"
 #include "tests/lib/table_items.h"
 
 namespace dynamo::sim {
@@ -54,18 +55,26 @@ Async<Result<table::TablePtr>> OpenAccounts(table::TableHandler* tables) {
 
 }  // namespace
 
+bool WereClocksRight(SimCluster* cluster) {
+  for (size_t node = 0; node < cluster->size(); ++node) {
+    const auto [ahead, behind] = cluster->node(node).clock_errors();
+    if (std::max(ahead, behind) > kClocksOffMax) return false;
+  }
+  return true;
+}
+
 Async<Result<std::vector<table::StreamRecord>>> ReadWholeStream(table::TableHandler* tables, std::string name) {
   const Result<table::StreamEntry> entry = co_await tables->LoadStream(name, tables->NewDeadline());
   if (!entry) co_return Fail(entry.error());
   std::vector<table::StreamRecord> records;
   std::map<table::Item, table::Item> images;
-  for (table::ShardCursor cursor{entry->table, entry->stream.label}; cursor.shard < entry->stream.shards;) {
+  for (table::ShardCursor cursor{entry->table, entry->stream.label}; cursor.shard < CountListedShards(*entry);) {
     const Result<table::ShardPage> page = co_await tables->ReadShard(cursor, 50, tables->NewDeadline());
     if (!page) co_return Fail(page.error());
     for (const auto& [position, record] : page->records) {
       if (std::exchange(images.emplace(record.key, record.old_image).first->second, record.new_image) !=
           record.old_image)
-        co_return Fail(Errc::kConflict, fmt::format("the stream {} has a gap or a repetition", name));
+        co_return Fail(Errc::kConflict, fmt::format("the stream {} {}", name, kStreamOutOfOrder));
       records.push_back(record);
     }
     const bool ends = !page->next || page->records.empty();
@@ -185,15 +194,11 @@ Async<Status> Bank::Inspect(table::TableHandler* tables, std::map<Bytes, std::mu
   const std::multiset<table::Item> items = (*stored)[bucket];
   stored->erase(bucket);
   if (Status audited = co_await Audit(tables, *accounts); !audited) co_return audited;
-  // Wrong clocks end tokens and records early.
-  for (size_t node = 0; node < cluster_->size(); ++node) {
-    const auto [ahead, behind] = cluster_->node(node).clock_errors();
-    if (std::max(ahead, behind) > kClocksOffMax) co_return Status{};
-  }
+  if (!WereClocksRight(cluster_)) co_return Status{};
   const auto streams = co_await tables->ListStreams("", "", 1000, tables->NewDeadline());
   if (!streams) co_return Fail(streams.error());
   for (const table::StreamEntry& entry : *streams) {
-    if (entry.stream.state != table::State::kActive && entry.closed_us == 0)
+    if ((entry.stream.state != table::State::kActive || entry.stream.is_splitting()) && entry.closed_us == 0)
       co_return Fail(Errc::kConflict, "a stream does not settle");
     const auto records = co_await ReadWholeStream(tables, entry.table + '/' + entry.stream.label);
     if (!records) co_return Fail(records.error());

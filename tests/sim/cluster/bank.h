@@ -10,7 +10,12 @@
 
 namespace dynamo::sim {
 
-// All records so far. kConflict: an old image is not the new image of the item's previous record.
+// Wrong clocks end tokens and records early.
+bool WereClocksRight(SimCluster* cluster);
+
+inline constexpr std::string_view kStreamOutOfOrder = "has a gap or a repetition";
+// All records so far. The error ends with kStreamOutOfOrder if an old image is not the new image of the item's previous
+// record.
 Async<Result<std::vector<table::StreamRecord>>> ReadWholeStream(table::TableHandler* tables, std::string name);
 
 class Bank {

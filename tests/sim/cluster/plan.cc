@@ -273,6 +273,11 @@ void DrawConsistent(Rng rng, bool always, Plan* plan) {
   plan->chaos.losses_are_evident = true;
 }
 
+void LetStreamsSplit(Plan* plan) {
+  plan->consistent.splits = true;
+  plan->cluster.service.stream_split_records_per_second = 1;
+}
+
 void DrawLog(Rng rng, bool always, Plan* plan) {
   if ((!rng.Chance(0.5) && !always) || !plan->consistent.tables) return;
   // The run's length sets the scale, so that a storm has as many rounds and pins as a longer run.

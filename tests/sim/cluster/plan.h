@@ -73,6 +73,7 @@ struct ConsistentPlan {
   bool tables = false;  // There are also clients of a table, whose type has the same N.
   bool redis = false;   // There are also Redis clients with transactions, in a type with the same N.
   bool cuts = false;    // The tables have a log or backups.
+  bool splits = false;  // Their streams split.
 };
 
 // The log of tables.
@@ -155,6 +156,8 @@ void DrawBackups(Rng rng, bool always, Plan* plan);
 // Draws a consistent bucket type, for a third of the seeds. `always`: for every seed; plans that have one stay the
 // same.
 void DrawConsistent(Rng rng, bool always, Plan* plan);
+// Clients split the streams, and so does their load.
+void LetStreamsSplit(Plan* plan);
 // Draws the log, for half of the plans with tables. `always`: for each of them; plans that have it stay the same.
 void DrawLog(Rng rng, bool always, Plan* plan);
 

@@ -33,6 +33,7 @@ constexpr std::pair<std::string_view, bool Reduction::*> kFlagWords[] = {
     {"consistent=storm", &Reduction::storm},
     {"sites=several", &Reduction::sites},
     {"tables=always", &Reduction::tables},
+    {"streams=splitting", &Reduction::splits},
     {"log=always", &Reduction::log_always},
     {"log=none", &Reduction::no_log},
 };

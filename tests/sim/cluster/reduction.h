@@ -48,6 +48,8 @@ struct Reduction {
   bool storm = false;
   // "tables=always": the seed or the storm also has a table, and so a consistent type.
   bool tables = false;
+  // "streams=splitting": the streams of these tables split, and are read meanwhile.
+  bool splits = false;
   // "redis=transactions": the seed or the storm also has Redis transactions in a consistent database.
   bool redis_transactions = false;
   // "log=always", "log=none": the same for the log, which half of the seeds and storms with tables have.

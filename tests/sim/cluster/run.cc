@@ -77,6 +77,7 @@ class Run {
                      &plan_);
       plan_.consistent.redis = asked.redis_transactions;
       plan_.consistent.tables = options.reduction.tables;
+      if (asked.splits) LetStreamsSplit(&plan_);
       // As for other large values. Indexes, streams and feeds have further copies of the largest items.
       if (plan_.consistent.tables) plan_.cluster.service.transfer_bytes_per_second *= 50;
     }

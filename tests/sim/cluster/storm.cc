@@ -197,6 +197,7 @@ RunResult RunStorm(uint64_t seed, const RunOptions& options) {
   result.kind = RunKind::kStorm;
   result.plan = DrawStorm(world.MakeRng("plan"));
   result.plan.consistent.tables = options.reduction.tables;
+  if (options.reduction.splits) LetStreamsSplit(&result.plan);
   result.plan.consistent.redis = options.reduction.redis_transactions;
   if (options.reduction.tables || options.reduction.redis_transactions) result.plan.consistent.clients = 1;
   if (!options.reduction.no_log) DrawLog(world.MakeRng("log"), options.reduction.log_always, &result.plan);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "node/core/table/expression/document.h"
+#include "node/core/table/stream_shards.h"
 #include "tests/lib/table_items.h"
 
 namespace dynamo::sim {
@@ -75,6 +76,12 @@ void TableWorkload::Start(Clients* clients) {
 Async<> TableWorkload::Operate(int id, Rng rng, std::string* changed) {
   *changed = kTablesType;
   const size_t node = rng.Below(cluster_->size());
+  if (plan_.splits && rng.Chance(0.06)) {
+    const auto work = rng.Chance(0.5) ? &TableWorkload::Split : &TableWorkload::ReadStream;
+    const std::string table = rng.Chance(0.5) ? "orders" : "accounts";
+    static_cast<void>(co_await cluster_->OnTables(node, std::bind_front(work, this, table), kTableCallMax));
+    co_return;
+  }
   if (id >= kFirstTableClient + kTableClients) {
     static_cast<void>(co_await cluster_->OnTables(node, std::bind_front(&Bank::Use, &bank_, id, rng), kTableCallMax));
     co_return;
@@ -117,6 +124,29 @@ Async<Status> TableWorkload::Administer(Rng rng, table::TableHandler* tables) {
     next.schema.indexes.push_back(table::ByTag());
   }
   co_return (co_await tables->Replace(*table, std::move(next), tables->NewDeadline())).map([](const auto&) {});
+}
+
+// Also while another split has not ended.
+Async<Status> TableWorkload::Split(std::string name, table::TableHandler* tables) {
+  const Result<table::TablePtr> table = co_await tables->Load(name, tables->NewDeadline());
+  if (!table) co_return Fail(table.error());
+  table::Definition next = (*table)->definition;
+  std::optional<table::Stream>& stream = next.schema.stream;
+  if (next.state != table::State::kActive || !stream || stream->state != table::State::kActive) co_return Status{};
+  if (!table::SplitStream(table::CountNewestShards(*stream) + 1, cluster_->client_clock().WallNow(), &*stream))
+    co_return Status{};
+  co_return (co_await tables->Replace(*table, std::move(next), tables->NewDeadline())).map([](const auto&) {});
+}
+
+// A reader that takes the shards in their order sees each item's records in order, at any time.
+Async<Status> TableWorkload::ReadStream(std::string name, table::TableHandler* tables) {
+  const Result<table::TablePtr> table = co_await tables->Load(name, tables->NewDeadline());
+  if (!table || !(*table)->schema().stream) co_return Status{};
+  const auto records = co_await ReadWholeStream(tables, name + '/' + (*table)->schema().stream->label);
+  ++(records ? counts_.reads : counts_.reads_failed);
+  if (!records && records.error().message.ends_with(kStreamOutOfOrder) && WereClocksRight(cluster_))
+    Report(records.error().message);
+  co_return Status{};
 }
 
 Async<Status> TableWorkload::Use(Rng rng, table::TableHandler* tables) {

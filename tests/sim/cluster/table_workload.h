@@ -61,6 +61,8 @@ class TableWorkload {
   // These run on a node, and end with it.
   Async<Status> Use(Rng rng, table::TableHandler* tables);
   Async<Status> Administer(Rng rng, table::TableHandler* tables);
+  Async<Status> Split(std::string name, table::TableHandler* tables);
+  Async<Status> ReadStream(std::string name, table::TableHandler* tables);
   Async<Result<table::TablePtr>> Load(table::TableHandler* tables);
   Async<Status> Write(Rng rng, table::TableHandler* tables, table::TablePtr table);
   Async<Status> ReadPages(Rng rng, table::TableHandler* tables, table::TablePtr table);

@@ -18,6 +18,7 @@
 #include "operator/controller/backup/schedule_reconciler.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/certificate_secrets.h"
+#include "operator/controller/trigger_reconciler.h"
 #include "operator/controller/user_reconciler.h"
 
 namespace dynamo::op {
@@ -161,6 +162,12 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name, con
     reconciler = std::make_unique<LogReconciler>(client_.get(), &events, Logger(), nodes_);
   } else if (plural == "buckettypes") {
     reconciler = std::make_unique<BucketTypeReconciler>(client_.get(), Logger(), nodes_);
+  } else if (plural == "triggers") {
+    const auto get_page = [this](const std::string&, const std::string& path) -> Result<admin::Client::Reply> {
+      if (!pages_of_trigger.contains(path)) return Fail(Errc::kTimeout, "no answer");
+      return pages_of_trigger.at(path);
+    };
+    reconciler = std::make_unique<TriggerReconciler>(client_.get(), Logger(), &metrics, "dynamo", get_page);
   } else if (plural == "backupschedules") {
     reconciler = std::make_unique<ScheduleReconciler>(client_.get(), Logger(), &metrics, nodes_);
   } else {

@@ -1,5 +1,5 @@
-// The surroundings of backups, restores, schedules, users and bucket types: an API server that can fail, and the
-// cluster shop/demo, whose two nodes run jobs on one folder of backups.
+// The surroundings of backups, restores, schedules, users, bucket types and triggers: an API server that can fail, and
+// the cluster shop/demo, whose two nodes run jobs on one folder of backups.
 #pragma once
 
 #include <functional>
@@ -95,6 +95,7 @@ class ResourceWorld {
   std::vector<admin::BackupLogSettings> log_changes;  // That were asked for.
   std::optional<admin::Client::Reply> log_refusal;    // The answer to these; nullopt: they are made.
   bool log_answer_is_lost = false;
+  std::map<std::string, admin::Client::Reply> pages_of_trigger;  // By their paths; the others get no answer.
   int passwords_hashed = 0;
   Duration time_of_a_hash{0};
   bool folder_is_gone = false, storage_hangs = false;

@@ -16,7 +16,7 @@ std::pair<std::string, bool> AtTerminal(const std::string& command, const std::s
                                         const Settings& settings = {}) {
   CLI::App app;
   Chosen chosen;
-  for (const auto add : {AddClusterCommands, AddBackupCommands, AddTypeCommands, AddSiteCommands})
+  for (const auto add : {AddClusterCommands, AddBackupCommands, AddTypeCommands, AddSiteCommands, AddTriggerCommand})
     add(app, &settings, &chosen);
   AddConfirmations(app);
   app.parse(command);
@@ -35,6 +35,12 @@ TEST(Confirmation, ARemovalOfASiteNamesItsExtentAndNeedsAYes) {
   EXPECT_THAT(AtTerminal("type delete carts", "no\n"), Pair(HasSubstr("carts"), false));
   EXPECT_THAT(AtTerminal("site remove eu --yes", ""), Pair("", true));
   EXPECT_THAT(AtTerminal("site status", ""), Pair("", true));
+}
+
+TEST(Confirmation, ATriggerAsksOnlyBeforeItDiscardsRecords) {
+  using ::testing::HasSubstr, ::testing::Pair;
+  EXPECT_THAT(AtTerminal("trigger orders --name mail --discard-failed", "\n"), Pair(HasSubstr("Discard?"), false));
+  EXPECT_THAT(AtTerminal("trigger orders --name mail --redrive", ""), Pair("", true));
 }
 
 TEST(Confirmation, TheLogAsksOnlyIfTimesCanBeLost) {

@@ -26,27 +26,13 @@ namespace {
 namespace fs = std::filesystem;
 namespace json = boost::json;
 
-constexpr char kSummaryName[] = "manifest-summary.json", kFilesName[] = "manifest-files.json",
-               kDefinitionName[] = "table-definition.json", kStartedName[] = "_started-by-dynamoctl";
+constexpr char kDefinitionName[] = "table-definition.json";
 constexpr size_t kManifestBytesMax = 256u << 20, kItemLineBytesMax = 64u << 20, kDataFileBytes = 1u << 30,
                  kReadAtOnce = 64u << 10;
 constexpr WallMicros kMicrosOfASecond = 1'000'000;
 
-tl::unexpected<Error> Damaged(const fs::path& path, std::string_view why) {
-  return Fail(Errc::kCorrupt, fmt::format("{}: {}", path.string(), why));
-}
-
 tl::unexpected<Error> Cannot(std::string_view action, const fs::path& path) {
   return Fail(Errc::kStorage, fmt::format("cannot {} {}: {}", action, path.string(), std::strerror(errno)));
-}
-
-bool IsThere(const fs::path& path) {
-  std::error_code ignored;
-  return fs::exists(path, ignored);
-}
-
-bool WasInterrupted(const fs::path& folder) {
-  return IsThere(folder / kStartedName) && !IsThere(folder / kSummaryName);
 }
 
 Result<Bytes> Md5OfFile(const fs::path& path) {
@@ -64,14 +50,16 @@ Result<Bytes> Md5OfFile(const fs::path& path) {
 
 bool IsUnpacked(const fs::path& path) { return std::ifstream(path, std::ios::binary).peek() == '{'; }
 
-Result<std::string> ReadManifestText(const fs::path& path) {
-  return ReadSmallFile(path, kManifestBytesMax).and_then([&path](const std::string& bytes) {
+Result<std::string> ReadManifestText(const ExportPlace& place, const fs::path& path) {
+  const Result<FetchedFile> fetched = place.Fetch(path);
+  if (!fetched) return Fail(fetched.error());
+  return ReadSmallFile(fetched->path, kManifestBytesMax).and_then([&path](const std::string& bytes) {
     return DecodeText(bytes, path);
   });
 }
 
-Result<json::value> ReadDocumentFile(const fs::path& path) {
-  const Result<std::string> text = ReadManifestText(path);
+Result<json::value> ReadDocumentFile(const ExportPlace& place, const fs::path& path) {
+  const Result<std::string> text = ReadManifestText(place, path);
   if (!text) return Fail(text.error());
   Result<json::value> document = ParseDocument(*text);
   return document ? std::move(document)
@@ -84,32 +72,8 @@ std::optional<uint64_t> ItemCountIn(const json::value& manifest) {
   return error ? std::nullopt : std::optional(count);
 }
 
-Result<std::set<fs::path>> FindExports(const fs::path& folder) {
-  constexpr int kLevelsMax = 4;
-  if (IsThere(folder / kSummaryName)) return std::set<fs::path>{folder};
-  if (IsManifest(folder)) return std::set<fs::path>{folder.parent_path()};
-  std::set<fs::path> found;
-  std::error_code error;
-  if (IsThere(folder) ? !fs::is_directory(folder, error) : folder == "-")
-    return Damaged(folder, fmt::format("it is a single file, but {}", kSourcesOfTables));
-  for (fs::recursive_directory_iterator entry(folder, fs::directory_options::skip_permission_denied, error), end;
-       !error && entry != end; entry.increment(error)) {
-    if (entry.depth() >= kLevelsMax) entry.disable_recursion_pending();
-    if (const fs::path begun = entry->path().parent_path();
-        entry->path().filename() == kStartedName && WasInterrupted(begun))
-      return Damaged(begun, "it is no complete export; repeat that export, or name the folder of another one");
-    if (IsManifest(entry->path())) found.insert(entry->path().parent_path());
-  }
-  if (error)
-    return Damaged(folder, fmt::format("cannot read it as the folder of an export, which has {}: {}", kSummaryName,
-                                       error.message()));
-  if (!found.empty()) return found;
-  return Damaged(folder,
-                 fmt::format("Is a directory without {}, so it is no complete export of a table", kSummaryName));
-}
-
-Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
-  const Result<std::string> text = ReadManifestText(folder / kFilesName);
+Status ReadFileList(const std::shared_ptr<ExportPlace>& place, const fs::path& folder, ExportManifest* manifest) {
+  const Result<std::string> text = ReadManifestText(*place, folder / kFilesName);
   if (!text) return Fail(text.error());
   std::istringstream lines(*text);
   std::set<fs::path> names;
@@ -127,16 +91,16 @@ Status ReadFileList(const fs::path& folder, ExportManifest* manifest) {
       return Damaged(folder / kFilesName,
                      fmt::format("line {} lacks md5Checksum; use the manifest as it was exported", number));
     // Incremental exports share one folder of data.
-    const bool is_shared = manifest->incremental && !IsThere(folder / "data" / name);
-    manifest->files.push_back(
-        {folder / (is_shared ? "../data" : "data") / name, *items, StringIn(entry, "md5Checksum")});
+    const bool is_shared = manifest->incremental && !place->Has(folder / "data" / name);
+    const fs::path parent = is_shared ? place->ParentOf(folder) : folder;
+    manifest->files.push_back({parent / "data" / name, *items, StringIn(entry, "md5Checksum"), place});
     manifest->items += *items;
   }
   return {};
 }
 
-Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
-  const Result<json::value> summary = ReadDocumentFile(folder / kSummaryName);
+Result<ExportManifest> ReadExportManifest(const std::shared_ptr<ExportPlace>& place, const fs::path& folder) {
+  const Result<json::value> summary = ReadDocumentFile(*place, folder / kSummaryName);
   if (!summary) return Fail(summary.error());
   if (const std::string format = StringIn(*summary, "outputFormat"); format != "DYNAMODB_JSON")
     return Damaged(folder / kSummaryName,
@@ -152,13 +116,13 @@ Result<ExportManifest> ReadExportManifest(const fs::path& folder) {
   if (from && to && *from <= *to) manifest.window = ExportManifest::Window{*from, *to};
   if (const json::value& time = MemberOf(*summary, "exportTime"); !manifest.window && !time.is_null())
     manifest.unread_time = json::serialize(time);
-  if (Status listed = ReadFileList(folder, &manifest); !listed) return Fail(std::move(listed.error()));
+  if (Status listed = ReadFileList(place, folder, &manifest); !listed) return Fail(std::move(listed.error()));
   if (ItemCountIn(*summary) != manifest.items)
     return Damaged(folder / kFilesName,
                    fmt::format("it lists {}, but the itemCount of {} is {}", CountText(manifest.items, "item"),
                                kSummaryName, json::serialize(MemberOf(*summary, "itemCount"))));
-  if (!IsThere(folder / kDefinitionName)) return manifest;
-  Result<json::value> definition = ReadDocumentFile(folder / kDefinitionName);
+  if (!place->Has(folder / kDefinitionName)) return manifest;
+  Result<json::value> definition = ReadDocumentFile(*place, folder / kDefinitionName);
   if (!definition) return Fail(std::move(definition.error()));
   manifest.definition = *std::move(definition);
   return manifest;
@@ -191,8 +155,6 @@ std::string TimeOfManifest() { return fmt::format("{:%FT%T}.000Z", fmt::gmtime(s
 
 }  // namespace
 
-bool IsManifest(const fs::path& path) { return path.filename() == kSummaryName || path.filename() == kFilesName; }
-
 bool BeginsWithItems(std::string_view text) {
   text = Trimmed(text);
   if (!text.starts_with('{')) return false;
@@ -209,12 +171,13 @@ bool IsFileOfItems(const fs::path& path) {
   return in != nullptr && BeginsWithItems({head.data(), gzfread(head.data(), 1, head.size(), in.get())});
 }
 
-Result<std::vector<ExportManifest>> ReadExportManifests(const fs::path& folder) {
-  const Result<std::set<fs::path>> found = FindExports(folder);
+Result<std::vector<ExportManifest>> ReadExportManifests(const std::shared_ptr<ExportPlace>& place,
+                                                        const fs::path& source) {
+  const Result<std::set<fs::path>> found = place->FindExports(source);
   if (!found) return Fail(found.error());
   std::vector<ExportManifest> manifests;
   for (const fs::path& each : *found) {
-    Result<ExportManifest> manifest = ReadExportManifest(each);
+    Result<ExportManifest> manifest = ReadExportManifest(place, each);
     if (!manifest) return Fail(std::move(manifest.error()));
     manifests.push_back(*std::move(manifest));
   }
@@ -230,8 +193,8 @@ std::string ExportTimeText(WallMicros time) {
 }
 
 Status CheckIsThere(const ExportManifest::File& file, bool incremental) {
-  if (std::error_code error; fs::exists(file.path, error) || error) return {};
-  if (IsThere(fs::path(file.path).replace_extension()))
+  if (file.place->Has(file.path)) return {};
+  if (file.place->Has(fs::path(file.path).replace_extension()))
     return Damaged(file.path, "it was unpacked; copy the file again, and leave it compressed");
   return Damaged(file.path, incremental ? "it is missing; AWS keeps the data files of incremental exports in "
                                           "AWSDynamoDB/data, so copy that folder beside the folder of the export"
@@ -241,15 +204,17 @@ Status CheckIsThere(const ExportManifest::File& file, bool incremental) {
 Status ReadExportFile(const ExportManifest::File& file, bool incremental,
                       const std::function<bool(Result<ItemChange>)>& take) {
   if (Status there = CheckIsThere(file, incremental); !there) return there;
-  const Result<Bytes> md5 = Md5OfFile(file.path);
+  const Result<FetchedFile> fetched = file.place->Fetch(file.path);
+  if (!fetched) return Fail(fetched.error());
+  const Result<Bytes> md5 = Md5OfFile(fetched->path);
   if (!md5) return Fail(md5.error());
   if (Base64Encode(*md5) != file.md5)
     return Damaged(
         file.path,
-        IsUnpacked(file.path)
+        IsUnpacked(fetched->path)
             ? "it was unpacked, so its checksum cannot be compared; copy the file again, and leave it compressed"
             : "its checksum differs from that in the manifest; copy the file again");
-  const std::unique_ptr<gzFile_s, int (*)(gzFile)> in(gzopen(file.path.c_str(), "rb"), gzclose);
+  const std::unique_ptr<gzFile_s, int (*)(gzFile)> in(gzopen(fetched->path.c_str(), "rb"), gzclose);
   if (in == nullptr) return Cannot("read", file.path);
 
   uint64_t number = 0, items = 0;

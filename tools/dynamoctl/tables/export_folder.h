@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "common/base/time.h"
+#include "tools/dynamoctl/tables/export_place.h"
 #include "tools/dynamoctl/tables/item_writer.h"
 
 struct gzFile_s;
@@ -18,6 +19,7 @@ struct ExportManifest {
     std::filesystem::path path;
     uint64_t items = 0;
     std::string md5;  // In Base64.
+    std::shared_ptr<const ExportPlace> place;
   };
 
   // The export has the changes from one time to the other. Both are the same in a full export.
@@ -27,24 +29,21 @@ struct ExportManifest {
 
   std::filesystem::path folder = {};
   std::string table = {}, table_id = {};  // Empty: the manifest names none.
-  std::optional<Window> window = {};      // dynamoctl's exports have none, since a Scan is not one moment.
+  std::optional<Window> window = {};      // An export by a Scan has none, since it is not one moment.
   std::string unread_time = {};           // The exportTime of a full export, if it is no time.
   std::vector<File> files;
   uint64_t items = 0;
   bool incremental = false;
-  boost::json::value definition;  // Only dynamoctl exports one.
+  boost::json::value definition;  // The exports of AWS have none.
 };
 
-bool IsManifest(const std::filesystem::path& path);
 // Whether the text, or the file, begins like a data file of an export or like the output of a Scan.
 bool BeginsWithItems(std::string_view text);
 bool IsFileOfItems(const std::filesystem::path& path);
-inline constexpr std::string_view kSourcesOfTables =
-    "a table takes only dynamodb://HOST[:PORT]/TABLE, or the folder of an export, which has manifest-summary.json and "
-    "the data files as they were exported";
 
-// `folder` is a manifest, has the manifests, or has exports somewhere below. Returns at least one.
-Result<std::vector<ExportManifest>> ReadExportManifests(const std::filesystem::path& folder);
+// `source`: as in ExportPlace::FindExports.
+Result<std::vector<ExportManifest>> ReadExportManifests(const std::shared_ptr<ExportPlace>& place,
+                                                        const std::filesystem::path& source);
 
 // RFC 3339, as in manifests: "2026-01-14T10:18:00.000Z".
 std::optional<WallMicros> ParseExportTime(const std::string& text);

@@ -10,6 +10,7 @@
 
 #include "common/base/small_file.h"
 #include "common/base/text.h"
+#include "node/core/table/definition.h"
 #include "tools/dynamoctl/object_client.h"
 
 namespace dynamo::ctl {
@@ -19,6 +20,11 @@ namespace json = boost::json;
 
 // For a node that does not name its region. No site can have this name, so it means the site that gets the request.
 constexpr char kRegionOfNoSite[] = "no_site";
+
+// The detail of an error.
+struct Refusal {
+  std::string exception;
+};
 
 std::string Variable(const char* name, std::string_view otherwise) {
   const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): no other thread runs yet.
@@ -128,6 +134,42 @@ Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::st
   return TableAddress{std::move(server), std::move(with), std::move(keys), std::move(region), std::move(table)};
 }
 
+bool IsTableUrl(std::string_view source) {
+  const std::string text = ToLower(Trimmed(source));
+  return text.starts_with("dynamodb://") || text.starts_with("dynamodbs://");
+}
+
+Result<TableAddress> AddressOfSource(const admin::Endpoint& source) {
+  std::string_view rest = Trimmed(source.url);
+  const bool asks_for_tls = SameWord(rest.substr(0, rest.find(':')), "dynamodbs");
+  rest.remove_prefix(rest.find("://") + 3);
+  if (rest.ends_with('/')) rest.remove_suffix(1);
+  const size_t slash = rest.find('/');
+  if (slash == std::string_view::npos || rest.find('@') != std::string_view::npos ||
+      !table::IsValidName(rest.substr(slash + 1)))
+    return Fail(Errc::kInvalidArgument, "the source must have the form dynamodb://HOST[:PORT]/TABLE");
+  const Result<HostPort> with_port = ParseHostPort(rest.substr(0, slash));
+  const bool has_tls = asks_for_tls || !with_port || with_port->port == 443;
+  Result<Url> server = admin::ParseAddress(fmt::format("http{}://{}", has_tls ? "s" : "", rest.substr(0, slash)));
+  if (!server) return Fail(std::move(server.error()));
+  admin::Credentials with = source.with;
+  // The authority of the store has not signed AWS's certificates.
+  if (!asks_for_tls) with.ca_file.clear();
+  return AddressOfTable(*std::move(server), std::move(with), std::string(rest.substr(slash + 1)));
+}
+
+TableAddress AddressOfStreams(TableAddress table) {
+  std::string& host = table.server.host;
+  if (host.starts_with("dynamodb.") && host.contains(".amazonaws.com")) host.insert(0, "streams.");
+  table.api = "DynamoDBStreams_20120810";
+  return table;
+}
+
+std::string ExceptionOf(const Error& error) {
+  const auto* const refusal = error.As<Refusal>();
+  return refusal != nullptr ? refusal->exception : "";
+}
+
 Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std::string table, Retries* retries) {
   Result<Url> server = admin::ParseAddress(settings.http.url);
   if (!server) return Fail(std::move(server.error()));
@@ -154,7 +196,7 @@ Result<json::value> TableClient::SendOnce(std::string_view operation, const json
                    {},
                    {{"host", address_->server.authority()},
                     {"content-type", "application/x-amz-json-1.0"},
-                    {"x-amz-target", fmt::format("DynamoDB_20120810.{}", operation)}},
+                    {"x-amz-target", fmt::format("{}.{}", address_->api, operation)}},
                    body};
   http::Request sent = SignForAws("dynamodb", address_->keys, address_->region, std::time(nullptr), std::move(plain));
   std::erase_if(sent.headers, [](const auto& header) { return header.first == "host"; });
@@ -177,8 +219,8 @@ Result<json::value> TableClient::SendOnce(std::string_view operation, const json
         "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
         address_->key_options);
   }
-  return Fail(CodeOfException(answer->status, type),
-              fmt::format("{} at {}: {}", operation, address_->server.text(), why));
+  return Fail({CodeOfException(answer->status, type),
+               fmt::format("{} at {}: {}", operation, address_->server.text(), why), Effect::kUnstated, Refusal{type}});
 }
 
 Result<json::value> TableClient::Call(std::string_view operation, json::object request) {

@@ -25,7 +25,17 @@ struct TableAddress {
   AwsKeys keys;
   std::string region, table;
   std::string_view key_options = "--source-user and --source-password-file";  // For messages.
+  std::string_view api = "DynamoDB_20120810";
 };
+
+bool IsTableUrl(std::string_view source);
+// dynamodb://HOST[:PORT]/TABLE has TLS without a port, as AWS needs it. dynamodbs:// always has.
+Result<TableAddress> AddressOfSource(const admin::Endpoint& source);
+// Where the streams of the table are read.
+TableAddress AddressOfStreams(TableAddress table);
+
+// The type of the server's exception, such as "ValidationException". Empty: the error is none of these.
+std::string ExceptionOf(const Error& error);
 
 // The keys are the user and password of `with`, or else those of AWS's variables.
 Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::string table);
@@ -36,8 +46,9 @@ Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std
 class TableClient {
  public:
   // Both outlive it.
-  TableClient(const TableAddress* address, Retries* retries)
-      : address_(address), retries_(retries), http_({address->server.text(), address->tls}) {}
+  TableClient(const TableAddress* address, Retries* retries,
+              std::chrono::milliseconds silence = admin::HttpClient::kSilenceMax)
+      : address_(address), retries_(retries), http_({address->server.text(), address->tls}, silence) {}
 
   const std::string& table() const { return address_->table; }
   // kCorrupt: the request is invalid. kNotFound: there is no such table. kUnsupported: the server refuses the keys or

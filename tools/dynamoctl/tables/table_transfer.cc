@@ -18,31 +18,6 @@ namespace {
 
 namespace json = boost::json;
 
-bool IsTableUrl(std::string_view source) {
-  const std::string text = ToLower(Trimmed(source));
-  return text.starts_with("dynamodb://") || text.starts_with("dynamodbs://");
-}
-
-// dynamodb://HOST[:PORT]/TABLE has TLS without a port, as AWS needs it. dynamodbs:// always has.
-Result<TableAddress> AddressOfSource(const admin::Endpoint& source) {
-  std::string_view rest = Trimmed(source.url);
-  const bool asks_for_tls = SameWord(rest.substr(0, rest.find(':')), "dynamodbs");
-  rest.remove_prefix(rest.find("://") + 3);
-  if (rest.ends_with('/')) rest.remove_suffix(1);
-  const size_t slash = rest.find('/');
-  if (slash == std::string_view::npos || rest.find('@') != std::string_view::npos ||
-      !table::IsValidName(rest.substr(slash + 1)))
-    return Fail(Errc::kInvalidArgument, "the source must have the form dynamodb://HOST[:PORT]/TABLE");
-  const Result<HostPort> with_port = ParseHostPort(rest.substr(0, slash));
-  const bool has_tls = asks_for_tls || !with_port || with_port->port == 443;
-  Result<Url> server = admin::ParseAddress(fmt::format("http{}://{}", has_tls ? "s" : "", rest.substr(0, slash)));
-  if (!server) return Fail(std::move(server.error()));
-  admin::Credentials with = source.with;
-  // The authority of the store has not signed AWS's certificates.
-  if (!asks_for_tls) with.ca_file.clear();
-  return AddressOfTable(*std::move(server), std::move(with), std::string(rest.substr(slash + 1)));
-}
-
 // The answers to DescribeTable and DescribeTimeToLive, in one object.
 Result<json::value> DefinitionAt(const TableAddress& address, Retries* retries) {
   TableClient client(&address, retries);
@@ -274,9 +249,11 @@ Status CheckHasFiles(const ExportManifest& manifest) {
   return {};
 }
 
-Result<TableSource> OpenExports(const std::string& folder, bool ignores_order, std::ostream& notes) {
+Result<TableSource> OpenExports(const admin::Endpoint& source, bool ignores_order, std::ostream& notes) {
+  const Result<std::shared_ptr<ExportPlace>> place = IsS3Url(source.url) ? ExportsInS3(source) : LocalExports();
+  if (!place) return Fail(place.error());
   std::vector<std::string> warnings;
-  Result<std::vector<ExportManifest>> chain = ReadExportManifests(folder);
+  Result<std::vector<ExportManifest>> chain = ReadExportManifests(*place, source.url);
   if (chain) chain = ChainOf(*std::move(chain), ignores_order, &warnings);
   if (!chain) return Fail(std::move(chain.error()));
   for (const std::string& warning : warnings) PrintMessage(notes, "warning: " + warning);
@@ -291,10 +268,12 @@ Result<TableSource> OpenExports(const std::string& folder, bool ignores_order, s
 
 Result<TableSource> OpenSource(const admin::Endpoint& source, bool ignores_order, Retries* retries,
                                std::ostream& notes) {
-  if (!IsTableUrl(source.url) && source.url.find("://") != std::string::npos)
+  if (!IsTableUrl(source.url) && !IsS3Url(source.url) && source.url.contains("://")) {
     return Fail(Errc::kInvalidArgument,
-                "the source of a table is dynamodb://HOST[:PORT]/TABLE, or a folder on this host with an export");
-  if (!IsTableUrl(source.url)) return OpenExports(source.url, ignores_order, notes);
+                "the source of a table is dynamodb://HOST[:PORT]/TABLE, or a folder on this host or an s3:// URL with "
+                "an export");
+  }
+  if (!IsTableUrl(source.url)) return OpenExports(source, ignores_order, notes);
   const Result<TableAddress> address = AddressOfSource(source);
   if (!address) return Fail(address.error());
   return DefinitionAt(*address, retries).map([&](json::value read) {
@@ -446,7 +425,7 @@ void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::stri
 
 bool IsTableSource(const std::string& source) {
   std::error_code ignored;
-  return IsTableUrl(source) || IsManifest(source) || IsFileOfItems(source) ||
+  return IsTableUrl(source) || IsS3Url(source) || IsManifest(source) || IsFileOfItems(source) ||
          std::filesystem::is_directory(source, ignored);
 }
 

@@ -26,6 +26,7 @@
 #include "tools/dynamoctl/progress.h"
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
+#include "tools/dynamoctl/tables/log_export.h"
 #include "tools/dynamoctl/tables/table_transfer.h"
 #include "tools/dynamoctl/transfer/export_format.h"
 #include "tools/dynamoctl/transfer/store_reader.h"
@@ -38,6 +39,7 @@ constexpr size_t kReadsAtOnce = 64;
 struct ExportArguments {
   std::string file = "-", type, bucket;
   TableTransfer dynamodb;
+  std::string at, since;
   int retry_seconds = 60;
 };
 
@@ -196,7 +198,22 @@ class PrivateFiles {
   const mode_t before_ = ::umask(S_IRWXG | S_IRWXO);
 };
 
+// A URL must never become the name of a folder on this host.
+Status ExportToUrl(const Settings& settings, const ExportArguments& arguments) {
+  if (arguments.dynamodb.table.empty())
+    return Fail(Errc::kInvalidArgument, "only a table can be exported to a URL: name it with --table, or name a file");
+  if (arguments.dynamodb.rate > 0) return Fail(Errc::kInvalidArgument, "--rate is only for a folder on this host");
+  return ExportFromLog(settings, {arguments.dynamodb.table, arguments.file, arguments.at, arguments.since},
+                       std::chrono::seconds(arguments.retry_seconds));
+}
+
 Status Export(const Settings& settings, const ExportArguments& arguments) {
+  if (arguments.file.contains("://")) return ExportToUrl(settings, arguments);
+  if (!arguments.at.empty() || !arguments.since.empty()) {
+    return Fail(Errc::kInvalidArgument,
+                "with --at or --since, the nodes write the export from their log: name "
+                "s3://BUCKET/PREFIX, or file:///FOLDER that all nodes see");
+  }
   const PrivateFiles private_files;
   if (!arguments.dynamodb.table.empty())
     return ExportTable(settings, arguments.dynamodb, arguments.file, std::chrono::seconds(arguments.retry_seconds));
@@ -229,7 +246,8 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
       "export", "Export all data, a bucket type or a bucket as JSON lines, which dynamoctl import can read");
   command
       ->add_option("file", arguments->file,
-                   "File to write; until it is complete, its name ends in .incomplete; -: standard output")
+                   "File to write; until it is complete, its name ends in .incomplete; -: standard output. For a "
+                   "table: a folder, or s3://BUCKET/PREFIX or file:///FOLDER, which the nodes write from their log")
       ->capture_default_str();
   command->add_option("--type", arguments->type,
                       "Bucket type; default: all types, or the type 'default' if --bucket is given");
@@ -238,6 +256,13 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   AddTableOptions(command, &arguments->dynamodb,
                   "Table to export in the format of DynamoDB; the output is then a folder");
   command->get_option("--rate")->needs(command->get_option("--table")->excludes("--type", "--bucket"));
+  RefuseEmpty(command->add_option("--at", arguments->at,
+                                  "For a table and a URL: the time to export, such as 2027-01-04T14:02:59Z or seconds "
+                                  "since 1970; default: now"))
+      ->needs("--table");
+  RefuseEmpty(command->add_option("--since", arguments->since,
+                                  "For a table and a URL: export only the changes after this time"))
+      ->needs("--table");
   command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while the node does not respond")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();

@@ -446,7 +446,8 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command
       ->add_option("source", arguments->source,
                    "File to read; -: standard input; http://HOST:8098: a Riak node or a node of another cluster; "
-                   "redis://HOST[:PORT][/DATABASE] or rediss://: a Redis server; a folder: exports of a table; "
+                   "redis://HOST[:PORT][/DATABASE] or rediss://: a Redis server; a folder or s3://BUCKET/PREFIX: "
+                   "exports of a table; "
                    "dynamodb://HOST[:PORT]/TABLE or dynamodbs://: a running table")
       ->required();
   command

@@ -46,16 +46,14 @@ Async<Answer> DescribeTableReplicaAutoScaling(Request* request) {
 
 Async<Answer> ListNothing(Request* request) {
   const std::string_view operation = request->operation;
-  co_return fmt::format(R"({{"{}":[]}})", operation == "ListExports"        ? "ExportSummaries"
-                                          : operation == "ListImports"      ? "ImportSummaryList"
+  co_return fmt::format(R"({{"{}":[]}})", operation == "ListImports"        ? "ImportSummaryList"
                                           : operation == "ListGlobalTables" ? "GlobalTables"
                                                                             : "ContributorInsightsSummaries");
 }
 
 Async<Answer> FindNothing(Request* request) {
   const std::string_view member = request->members.front().name;
-  const std::string_view type = member == "ExportArn"         ? "ExportNotFoundException"
-                                : member == "ImportArn"       ? "ImportNotFoundException"
+  const std::string_view type = member == "ImportArn"         ? "ImportNotFoundException"
                                 : member == "GlobalTableName" ? "GlobalTableNotFoundException"
                                                               : "ResourceNotFoundException";
   const std::string_view what = member.ends_with("Arn") ? member.substr(0, member.find("Arn")) : "Global table";

@@ -169,16 +169,8 @@ Result<std::string> SourceNameOf(const Request& request) {
 }
 
 Result<WallMicros> RestoreTimeOf(const Request& request, const table::Definition& source, const LogStatus& log) {
-  const json::value settings = SettingsOf(source);
-  const std::optional<RecoveryWindow> window = RecoveryWindowOf(source.schema.id, settings, log);
-  if (!window) {
-    return Refuse(
-        "PointInTimeRecoveryUnavailableException",
-        fmt::format("Point in time recovery is not enabled for table '{}'{}; dynamoctl backup restore --at "
-                    "restores any table to a time that the log of tables has",
-                    source.name,
-                    AsksForRecovery(source.schema.id, settings) ? ", because the log is stopped or not current" : ""));
-  }
+  const Result<RecoveryWindow> window = WindowForRequest(source, log);
+  if (!window) return Fail(window.error());
   const auto earliest = static_cast<int64_t>(window->earliest_us), latest = static_cast<int64_t>(window->latest_us);
   const int64_t time = request["RestoreDateTime"].number(latest);
   if (time >= earliest && time <= latest) return static_cast<WallMicros>(time);

@@ -174,7 +174,7 @@ Async<Answer> BatchGetItem(Request* request) {
       if (!got && got.error().code != Errc::kTooLarge) NoteFailure(got.error(), &failure);
       if (got && goes_on) {
         figures.Of(batch.name).AddRead(table::ReadUnits(got->size), batch.given["ConsistentRead"].flag());
-        if (got->item) WriteItem(*got->item, Next(&out));
+        if (got->item) WriteItemJson(*got->item, Next(&out));
       } else {
         batch.unprocessed.push_back(batch.entries[i]);
       }

@@ -102,7 +102,7 @@ Async<Answer> ChangeItem(Request* request) {
   table::TableWrite call{*table, *std::move(write)};
   const Result<table::Written> written = Succeeded(co_await WriteAlone(request, std::move(call)));
   if (!written) co_return Fail(written.error());
-  if (!written->attributes.empty()) WriteItem(written->attributes, Member("Attributes", &out));
+  if (!written->attributes.empty()) WriteItemJson(written->attributes, Member("Attributes", &out));
   Capacity capacity;
   capacity.Add(*written);
   capacity.Report(*request, (*request)["TableName"].text(), &out);
@@ -123,7 +123,7 @@ Async<Answer> GetItem(Request* request) {
   std::string out = "{";
   if (got->item) {
     out.reserve(JsonBytesFor(got->item->size()));
-    WriteItem(*got->item, Member("Item", &out));
+    WriteItemJson(*got->item, Member("Item", &out));
   }
   Capacity capacity;
   capacity.AddRead(table::ReadUnits(got->size), (*request)["ConsistentRead"].flag());

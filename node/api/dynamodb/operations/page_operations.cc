@@ -103,11 +103,11 @@ std::optional<std::string> PageJson(const Request& request, const table::Index* 
     *Member("Items", &out) += '[';
     for (const table::Element& item : table::Elements({table::Type::kList, selected.items})) {
       if (out.size() + kJsonGrowthMax * item.value.payload.size() > bytes_max) return std::nullopt;
-      WriteItem(item.value.payload, Next(&out));
+      WriteItemJson(item.value.payload, Next(&out));
     }
     out += ']';
   }
-  if (selected.through) WriteItem(selected.last_key, Member("LastEvaluatedKey", &out));
+  if (selected.through) WriteItemJson(selected.last_key, Member("LastEvaluatedKey", &out));
   Capacity::OfPage(request, index, page).Report(request, request["TableName"].text(), &out);
   return std::move(out += '}');
 }

@@ -141,7 +141,7 @@ Async<Result<std::optional<table::Item>>> SelectItem(Request* request, table::Ta
 std::string JsonOfRow(const Request& request, const Statement& statement, const std::optional<table::Item>& row,
                       StatementTotals* totals) {
   std::string out = R"({"Items":[)";
-  if (row) WriteItem(*row, &out);
+  if (row) WriteItemJson(*row, &out);
   totals->figures.Of(statement.table).Report(request, statement.table, &(out += ']'));
   return std::move(out += '}');
 }
@@ -222,7 +222,7 @@ Async<std::string> RunInBatch(Request* batch, Parameter given, Result<Statement>
     co_await batch->env->scope->Yield();
   std::string out = "{";
   if (!item) *Member("Error", &out) += ReasonJson(item.error());
-  if (item && *item) WriteItem(**item, Member("Item", &out));
+  if (item && *item) WriteItemJson(**item, Member("Item", &out));
   WriteString(statement->table, Member("TableName", &out));
   co_return std::move(out += '}');
 }
@@ -331,7 +331,7 @@ Async<Answer> SelectPage(Request* request, Statement select) {
   size_t work = 0;
   for (const table::Element& item : table::Elements(items)) {
     const size_t before = out.size();
-    WriteItem(RowOf(select, item.value.payload), Next(&out));
+    WriteItemJson(RowOf(select, item.value.payload), Next(&out));
     work += out.size() - before + select.columns.size() * item.value.payload.size();
     if (work < table::kWorkOfATurn) continue;
     work = 0;
@@ -339,7 +339,7 @@ Async<Answer> SelectPage(Request* request, Statement select) {
   }
   out += ']';
   if (place->range < ranges->size()) WriteString(TokenOf(*place, hash), Member("NextToken", &out));
-  if (!page->selected.last_key.empty()) WriteItem(page->selected.last_key, Member("LastEvaluatedKey", &out));
+  if (!page->selected.last_key.empty()) WriteItemJson(page->selected.last_key, Member("LastEvaluatedKey", &out));
   Capacity::OfPage(*request, *index, *page).Report(*request, select.table, &out);
   co_return std::move(out += '}');
 }

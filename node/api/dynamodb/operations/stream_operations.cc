@@ -7,12 +7,14 @@
 #include "node/api/dynamodb/operations.h"
 #include "node/api/dynamodb/table_description.h"
 #include "node/api/dynamodb/tokens.h"
+#include "node/core/table/stream_shards.h"
+#include "node/env/async/task_group.h"
 
 namespace dynamo::dynamodb {
 namespace {
 
 constexpr WallMicros kIteratorValidMicros = 900'000'000;
-constexpr int64_t kListedStreamsMax = 100, kRecordsMax = 1000;
+constexpr int64_t kListedStreamsMax = 100, kListedShardsMax = 100, kRecordsMax = 1000;
 
 struct StreamName {
   std::string table, label;
@@ -31,15 +33,26 @@ Result<StreamName> StreamNameIn(std::string_view arn) {
 
 // The Kinesis adapter takes the first number as the shard's time of creation.
 std::string ShardIdOf(const table::Stream& stream, uint32_t shard) {
-  return fmt::format("shardId-{:020}-{:06x}{:02x}", stream.created_us / 1000, stream.id >> 40, shard);
+  const auto [generation, number] = table::PlaceOfShard(stream, shard);
+  const WallMicros created_us = generation == 0 ? stream.created_us : stream.splits[generation - 1].created_us;
+  return fmt::format("shardId-{:020}-{:06x}{:02x}", created_us / 1000, stream.id >> 40, number);
 }
 
-// All have 27 digits and no leading zero, so they sort as numbers and as texts. No two shards share one.
-std::string SequenceNumberOf(uint32_t shard, table::StreamPosition position) {
-  return fmt::format("1{:019}{:05}{:02}", position.version, position.count, shard);
+// nullopt: readers see no such shard.
+std::optional<uint32_t> ShardWithId(const table::StreamEntry& entry, std::string_view id) {
+  for (uint32_t shard = 0; shard < table::CountListedShards(entry); ++shard) {
+    if (ShardIdOf(entry.stream, shard) == id) return shard;
+  }
+  return std::nullopt;
 }
 
-std::optional<table::StreamPosition> PositionOf(uint32_t shard, std::string_view number) {
+// They ascend within a shard and from a parent to its children, as numbers and as texts. No two shards share one.
+std::string SequenceNumberOf(table::ShardPlace shard, table::StreamPosition position) {
+  return fmt::format("{}{:019}{:05}{:0{}}", shard.generation + 1, position.version, position.count, shard.number,
+                     shard.generation == 0 ? 2 : 3);
+}
+
+std::optional<table::StreamPosition> PositionOf(table::ShardPlace shard, std::string_view number) {
   constexpr size_t kCountAt = 20, kCountDigits = 5;
   if (number.size() <= kCountAt) return std::nullopt;
   const table::StreamPosition position{IntegerIn<uint64_t>(number.substr(1, kCountAt - 1)).value_or(0),
@@ -99,7 +112,7 @@ const char* StreamStatusOf(const table::StreamEntry& entry) {
                                                          : "DISABLING";
 }
 
-Result<table::StreamPosition> StartOfIterator(const Request& request, uint32_t shard,
+Result<table::StreamPosition> StartOfIterator(const Request& request, table::ShardPlace shard,
                                               const table::ShardBounds& bounds) {
   const std::string_view type = request["ShardIteratorType"].text();
   const Parameter number = request["SequenceNumber"];
@@ -151,14 +164,37 @@ void WriteRecord(const Request& request, const table::Stream& stream, uint32_t s
   WriteString(request.OwnRegion(), Member("awsRegion", out));
   if (record.event == kExpire)
     *Member("userIdentity", out) += R"({"Type":"Service","PrincipalId":"dynamodb.amazonaws.com"})";
-  *Member("dynamodb", out) +=
-      fmt::format(R"({{"ApproximateCreationDateTime":{},"SequenceNumber":"{}","StreamViewType":"{}","SizeBytes":{})",
-                  record.written_us / 1'000'000, SequenceNumberOf(shard, position), ViewTypeOf(stream),
-                  table::ItemSize(record.key) + table::ItemSize(record.new_image) + table::ItemSize(record.old_image));
-  WriteItem(record.key, Member("Keys", out));
-  if (!record.new_image.empty()) WriteItem(record.new_image, Member("NewImage", out));
-  if (!record.old_image.empty()) WriteItem(record.old_image, Member("OldImage", out));
+  *Member("dynamodb", out) += fmt::format(
+      R"({{"ApproximateCreationDateTime":{},"SequenceNumber":"{}","StreamViewType":"{}","SizeBytes":{})",
+      record.written_us / 1'000'000, SequenceNumberOf(table::PlaceOfShard(stream, shard), position), ViewTypeOf(stream),
+      table::ItemSize(record.key) + table::ItemSize(record.new_image) + table::ItemSize(record.old_image));
+  WriteItemJson(record.key, Member("Keys", out));
+  if (!record.new_image.empty()) WriteItemJson(record.new_image, Member("NewImage", out));
+  if (!record.old_image.empty()) WriteItemJson(record.old_image, Member("OldImage", out));
   *out += "}}";
+}
+
+bool PassesShardFilter(Parameter filter, const table::Stream& stream, uint32_t shard) {
+  if (!filter) return true;
+  const std::optional<uint32_t> parent = table::ParentOfShard(stream, shard);
+  return parent && ShardIdOf(stream, *parent) == filter["ShardId"].text();
+}
+
+// `entry` outlives the call.
+Async<Result<json::object>> DescribeShard(Request* request, const table::StreamEntry* entry, uint32_t shard) {
+  const table::Stream& stream = entry->stream;
+  const table::ShardPlace place = table::PlaceOfShard(stream, shard);
+  json::object range;
+  range["StartingSequenceNumber"] = SequenceNumberOf(place, {});
+  if (table::IsShardClosed(*entry, shard)) {
+    const auto bounds = co_await request->tables->BoundsOfShard(stream.id, shard, request->deadline);
+    if (!bounds) co_return Fail(bounds.error());
+    range["EndingSequenceNumber"] = SequenceNumberOf(place, bounds->last);
+  }
+  json::object out{{"ShardId", ShardIdOf(stream, shard)}, {"SequenceNumberRange", std::move(range)}};
+  if (const std::optional<uint32_t> parent = table::ParentOfShard(stream, shard))
+    out["ParentShardId"] = ShardIdOf(stream, *parent);
+  co_return out;
 }
 
 }  // namespace
@@ -198,23 +234,23 @@ Async<Answer> DescribeStream(Request* request) {
   out["StreamViewType"] = ViewTypeOf(stream);
   out["CreationRequestDateTime"] = stream.created_us / 1'000'000;
   out["KeySchema"] = KeySchemaJson(entry->key);
-  json::array shards;
-  // The only filter asks for the children of a shard, and shards never split.
-  for (uint32_t shard = 0; shard < stream.shards && !(*request)["ShardFilter"]; ++shard) {
+  std::vector<Async<Result<json::object>>> descriptions;
+  const int64_t limit = std::min((*request)["Limit"].number(kListedShardsMax), kListedShardsMax);
+  std::string last;
+  for (uint32_t shard = 0; shard < table::CountListedShards(*entry); ++shard) {
     if (ShardIdOf(stream, shard) <= (*request)["ExclusiveStartShardId"].text()) continue;
-    if (std::ssize(shards) == (*request)["Limit"].number(INT64_MAX)) {
-      out["LastEvaluatedShardId"] = shards.back().at("ShardId");
+    if (!PassesShardFilter((*request)["ShardFilter"], stream, shard)) continue;
+    if (std::ssize(descriptions) == limit) {
+      out["LastEvaluatedShardId"] = last;
       break;
     }
-    json::object range;
-    range["StartingSequenceNumber"] = SequenceNumberOf(shard, {});
-    if (entry->closed_us != 0) {
-      const Result<table::ShardBounds> bounds =
-          co_await request->tables->BoundsOfShard(stream.id, shard, request->deadline);
-      if (!bounds) co_return Fail(bounds.error());
-      range["EndingSequenceNumber"] = SequenceNumberOf(shard, bounds->last);
-    }
-    shards.push_back(json::object{{"ShardId", ShardIdOf(stream, shard)}, {"SequenceNumberRange", std::move(range)}});
+    descriptions.push_back(DescribeShard(request, &*entry, shard));
+    last = ShardIdOf(stream, shard);
+  }
+  json::array shards;
+  for (Result<json::object>& shard : co_await AwaitAll(request->env->scope, std::move(descriptions))) {
+    if (!shard) co_return Fail(std::move(shard.error()));
+    shards.push_back(*std::move(shard));
   }
   out["Shards"] = std::move(shards);
   co_return fmt::format(R"({{"StreamDescription":{}}})", json::serialize(out));
@@ -223,20 +259,26 @@ Async<Answer> DescribeStream(Request* request) {
 Async<Answer> GetShardIterator(Request* request) {
   const Result<table::StreamEntry> entry = co_await LoadNamedStream(request, /*reads=*/true);
   if (!entry) co_return Fail(entry.error());
-  uint32_t shard = 0;
-  while (shard < entry->stream.shards && ShardIdOf(entry->stream, shard) != (*request)["ShardId"].text()) ++shard;
-  if (shard == entry->stream.shards)
-    co_return Fail(Errc::kNotFound, "Requested resource not found: Shard does not exist");
+  const std::optional<uint32_t> shard = ShardWithId(*entry, (*request)["ShardId"].text());
+  if (!shard) co_return Fail(Errc::kNotFound, "Requested resource not found: Shard does not exist");
   const Result<table::ShardBounds> bounds =
-      co_await request->tables->BoundsOfShard(entry->stream.id, shard, request->deadline);
+      co_await request->tables->BoundsOfShard(entry->stream.id, *shard, request->deadline);
   if (!bounds) co_return Fail(bounds.error());
-  table::ShardCursor cursor{entry->table, entry->stream.label, shard};
-  Result<table::StreamPosition> from = StartOfIterator(*request, shard, *bounds);
+  const table::ShardPlace place = table::PlaceOfShard(entry->stream, *shard);
+  table::ShardCursor cursor{entry->table, entry->stream.label, *shard};
+  Result<table::StreamPosition> from = StartOfIterator(*request, place, *bounds);
   if (const Parameter time = (*request)["Timestamp"]; from && time)
     from = co_await FindSecond(request, cursor, *bounds, time.number());
   if (!from) co_return Fail(from.error());
   cursor.from = *from;
-  co_return fmt::format(R"({{"ShardIterator":"{}"}})", IteratorAt(*request, std::move(cursor)));
+  json::object out{{"ShardIterator", IteratorAt(*request, std::move(cursor))}};
+  // AWS has no such member. It gives a reader a checkpoint before its first record, and shows what was trimmed.
+  if ((*request)["ShardIteratorType"].text() == "LATEST") {
+    out["PrecedingSequenceNumber"] = SequenceNumberOf(place, bounds->last);
+  } else if (*from == table::StreamPosition()) {
+    out["PrecedingSequenceNumber"] = SequenceNumberOf(place, bounds->last_trimmed);
+  }
+  co_return json::serialize(out);
 }
 
 Async<Answer> GetRecords(Request* request) {

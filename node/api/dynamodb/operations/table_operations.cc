@@ -11,6 +11,7 @@
 #include "node/api/dynamodb/table_description.h"
 #include "node/api/dynamodb/table_settings.h"
 #include "node/core/table/replication.h"
+#include "node/core/table/stream_shards.h"
 #include "node/env/handler/replica_handler.h"
 
 namespace dynamo::dynamodb {
@@ -83,9 +84,17 @@ Status SetTtl(Parameter ttl, table::Definition* definition, json::value* /*setti
   return {};
 }
 
-Status SetTags(Parameter list, bool adds, table::Definition* /*definition*/, json::value* settings) {
-  if (adds) return AddTags(list, settings);
-  for (const Parameter key : list.elements()) ObjectIn(settings, "Tags").erase(key.text());
+Status SetTags(Parameter list, WallMicros now, table::Definition* definition, json::value* settings) {
+  if (Status added = AddTags(list, settings); !added) return added;
+  const auto is_of_shards = [](Parameter tag) { return tag["Key"].text() == kShardsTag; };
+  std::optional<table::Stream>& stream = definition->schema.stream;
+  if (!stream || stream->state == table::State::kDeleting || std::ranges::none_of(list.elements(), is_of_shards))
+    return {};
+  return LeastShardsIn(*settings).map([&](uint32_t shards) { table::SplitStream(shards, now, &*stream); });
+}
+
+Status RemoveTags(Parameter keys, table::Definition* /*definition*/, json::value* settings) {
+  for (const Parameter key : keys.elements()) ObjectIn(settings, "Tags").erase(key.text());
   return {};
 }
 
@@ -216,7 +225,9 @@ Async<Answer> ChangeTags(Request* request) {
   const Parameter list = (*request)[adds ? "Tags" : "TagKeys"];
   if (list.elements().empty())
     co_return Invalid("Atleast one Tag {}needs to be provided as Input.", adds ? "" : "Key ");
-  const Result<table::Definition> changed = co_await ChangeDefinition(request, std::bind_front(SetTags, list, adds));
+  DefinitionChange change = std::bind_front(RemoveTags, list);
+  if (adds) change = std::bind_front(SetTags, list, request->now());
+  const Result<table::Definition> changed = co_await ChangeDefinition(request, std::move(change));
   if (!changed) co_return Fail(changed.error());
   co_return "{}";
 }

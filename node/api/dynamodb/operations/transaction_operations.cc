@@ -167,7 +167,7 @@ Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, S
     figures.Of(gets[i].table->definition.name)
         .AddRead(uint64_t{kUnitsInTransaction} * table::ReadUnits(got.size), /*consistent=*/true);
     *Next(&out) += '{';
-    if (got.item && (shape || !got.item->empty())) WriteItem(*got.item, Member("Item", &out));
+    if (got.item && (shape || !got.item->empty())) WriteItemJson(*got.item, Member("Item", &out));
     out += '}';
     if (got.size > kSmallItemBytes) co_await request->env->scope->Yield();
   }

@@ -48,6 +48,17 @@ std::optional<RecoveryWindow> RecoveryWindowOf(uint64_t table_id, Parameter sett
   return RecoveryWindow{days, earliest, std::max(earliest, latest)};
 }
 
+Result<RecoveryWindow> WindowForRequest(const table::Definition& table, const LogStatus& log) {
+  const json::value settings = SettingsOf(table);
+  if (const std::optional<RecoveryWindow> window = RecoveryWindowOf(table.schema.id, settings, log)) return *window;
+  return Refuse(
+      "PointInTimeRecoveryUnavailableException",
+      fmt::format("Point in time recovery is not enabled for table '{}'{}; dynamoctl backup restore --at and dynamoctl "
+                  "export --at take any table at a time that the log of tables has",
+                  table.name,
+                  AsksForRecovery(table.schema.id, settings) ? ", because the log is stopped or not current" : ""));
+}
+
 Status CheckLog(const LogStatus& log) {
   if (log.url.empty())
     return Invalid("Backups and point-in-time recovery need the log of tables: start it with dynamoctl backup log URL");

@@ -29,6 +29,9 @@ WallMicros LatestTimeOf(const LogStatus& log);
 // that second, as on AWS, and a restore must wait for the log.
 std::optional<RecoveryWindow> RecoveryWindowOf(uint64_t table_id, Parameter settings, const LogStatus& log);
 
+// The same for a request that needs the window. PointInTimeRecoveryUnavailableException.
+Result<RecoveryWindow> WindowForRequest(const table::Definition& table, const LogStatus& log);
+
 // ValidationException: there is no log. ContinuousBackupsUnavailableException: the log is not current.
 Status CheckLog(const LogStatus& log);
 bool AsksForRecovery(uint64_t table_id, Parameter settings);

@@ -28,7 +28,7 @@ std::optional<NamedSite> OtherSiteIn(const Request& request) {
   const Regions regions = request.regions();
   const std::string_view member = request.members.empty() ? "" : request.members.front().name;
   const bool is_source = member == "SourceTableArn";
-  const bool names_table = is_source || member == "TableName" || member == "ResourceArn";
+  const bool names_table = is_source || member == "TableName" || member == "TableArn" || member == "ResourceArn";
   const std::string_view of_arn = names_table ? RegionOfArn(request[member].text()) : "";
   if (regions.IsElsewhere(of_arn)) return NamedSite{std::string(of_arn), NamedSite::By::kArn};
   // The signature of a restore says where the new table is to be.

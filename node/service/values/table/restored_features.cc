@@ -7,6 +7,8 @@
 #include <boost/json/serialize.hpp>
 #include <vector>
 
+#include "node/core/table/stream_shards.h"
+
 namespace dynamo {
 namespace {
 
@@ -36,6 +38,7 @@ void MakeCopy(table::Definition* definition) {
 }
 
 void RenewStream(table::Stream source, WallMicros now, table::Definition* definition) {
+  source = table::WithoutSplits(std::move(source));
   definition->latest_stream_label = table::LabelOfStream(now);
   definition->schema.stream = {
       0, definition->latest_stream_label, source.has_old_images, source.has_new_images, source.shards, now};

@@ -1,5 +1,6 @@
 #include "node/service/values/table/streams.h"
 
+#include "node/core/table/stream_shards.h"
 #include "node/env/async/task_group.h"
 #include "node/service/values/table/leader_job.h"
 
@@ -28,11 +29,12 @@ Async<Result<Records>> LookAtShard(TableCalls* calls, Range range, Look look, Ti
   co_return found;
 }
 
-// Readers of an open stream need no catalog. They learn of its end once the cache is refreshed.
+// Readers of an open stream need no catalog. They learn of its end, or of a split, once the cache is refreshed.
 Async<Result<StreamEntry>> EntryOf(Catalog* catalog, ShardCursor cursor, TimePoint deadline) {
   if (const TablePtr table = catalog->Cached(cursor.table)) {
     const std::optional<Stream>& stream = table->schema().stream;
-    if (stream && stream->label == cursor.label && stream->state != State::kDeleting)
+    const bool is_open = stream && stream->label == cursor.label && stream->state != State::kDeleting;
+    if (is_open && !stream->is_splitting() && cursor.shard < CountShards(*stream))
       co_return StreamEntry{{}, {}, *stream};
   }
   co_return co_await LoadStreamEntry(catalog, cursor.table + '/' + cursor.label, deadline);
@@ -60,7 +62,7 @@ Async<Status> TrimStream(TableCalls* calls, StreamEntry entry) {
   const Trim trim{static_cast<WallMicros>(shard->config->stream_retention.count()), shard->CorrectedWallTime()};
   if (!AreApart(entry.stream.created_us, trim.now, trim.age)) co_return Status{};
   std::vector<Async<Status>> trims;
-  for (uint32_t each = 0; each < entry.stream.shards; ++each)
+  for (uint32_t each = 0; each < CountShards(entry.stream); ++each)
     trims.push_back(TrimShard(calls, calls->layout().ShardRecords(entry.stream.id, each), trim));
   const std::vector<Status> results = co_await AwaitAll(shard->env.scope, std::move(trims));
   for (const Status& trimmed : results) {
@@ -131,11 +133,11 @@ Async<Result<ShardBounds>> ReadShardBounds(TableCalls* calls, uint64_t stream_id
   }
 }
 
-// Rule 11: the entry is read before the records.
+// Rules 11 and 26: the entry is read before the records.
 Async<Result<ShardPage>> ReadShardPage(Catalog* catalog, ShardCursor cursor, uint32_t limit, TimePoint deadline) {
   const Result<StreamEntry> entry = co_await EntryOf(catalog, cursor, deadline);
   if (!entry) co_return Fail(entry.error());
-  if (cursor.shard >= entry->stream.shards) co_return Fail(NoSuchTable());
+  if (cursor.shard >= CountListedShards(*entry)) co_return Fail(NoSuchTable());
   ShardPage page{.stream = entry->stream, .next = cursor.from};
   Range range = catalog->calls()->layout().ShardRecords(entry->stream.id, cursor.shard, cursor.from);
   for (size_t bytes = 0; page.records.size() < limit && bytes + kSmallPageBytes < kPageSizeMax;) {
@@ -158,7 +160,7 @@ Async<Result<ShardPage>> ReadShardPage(Catalog* catalog, ShardCursor cursor, uin
       ++page.next->count;
       bytes += stored.value.size();
     }
-    if (!found->through && entry->closed_us != 0) page.next.reset();
+    if (!found->through && IsShardClosed(*entry, cursor.shard)) page.next.reset();
     if (!found->through) break;
     range.KeepAfter(*found->through);
   }

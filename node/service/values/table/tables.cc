@@ -11,6 +11,7 @@
 #include "node/service/values/table/lock_resolver.h"
 #include "node/service/values/table/relay.h"
 #include "node/service/values/table/status_cleanup.h"
+#include "node/service/values/table/stream_splitter.h"
 #include "node/service/values/table/streams.h"
 #include "node/service/values/table/table_sizes.h"
 #include "node/service/values/table/task_runner.h"
@@ -23,6 +24,8 @@ namespace {
 constexpr Duration kTasksAwaitedFor = std::chrono::seconds(2), kLookAtTasksEvery = std::chrono::milliseconds(20);
 
 constexpr size_t kUnpaidSweepBytesMax = 1u << 20;
+
+size_t CountSplits(const Schema& schema) { return schema.stream ? schema.stream->splits.size() : 0; }
 
 Result<Item> ItemOfObject(std::string_view object) {
   const Result<Bytes> value = ValueOfObject(object);
@@ -40,6 +43,7 @@ struct Tables::Parts {
         floors(&calls, std::bind_front(&BacklogLimit::OnFence, &backlog)),
         dropped(shard),
         disk_use(shard, &catalog),
+        splitter(&catalog, &disk_use),
         parked(shard->env.metrics->gauge(
             "dynamo_table_parked_targets",
             "Number of queues in which changes wait for a partition of a global index or a stream.",
@@ -60,6 +64,7 @@ struct Tables::Parts {
   Floors floors;
   DroppedBuckets dropped;
   DiskUse disk_use;
+  StreamSplitter splitter;
   size_t unpaid_sweep_bytes = 0, tail_bytes = 0;
 
   Gauge& parked;
@@ -130,6 +135,7 @@ void Tables::OnView() {
   parts_->catalog.KeepRefreshing();
   parts_->floors.Start();
   parts_->dropped.Start();
+  parts_->splitter.Start();
   if (shard_->env.link->self() == 0) parts_->disk_use.Start();
   shard_->env.scope->Spawn(KeepDeletingStatuses(&parts_->calls));
   if (parts_->tasks) shard_->env.scope->Spawn(KeepTrimmingStreams(&parts_->catalog));
@@ -210,6 +216,7 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   if (may_be_behind && CheckMembersSupport(*shard_->view(), kRelease040Version, "pauses of writers"))
     surroundings.followers = &parts_->calls.followers();
   surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
+  surroundings.delivered = parts_->splitter.delivered();
   surroundings.backlog_max = parts_->backlog.PartitionMax();
   if (life_ == 0 && !shard_->sites().name.empty()) life_ = shard_->env.random->Secret() | 1;
   surroundings.life = life_;
@@ -326,6 +333,9 @@ Async<Result<Definition>> Tables::Create(Definition definition, TimePoint deadli
 
 Async<Result<Definition>> Tables::Replace(TablePtr table, Definition next, TimePoint deadline) {
   DrawIds(&next.schema);
+  if (CountSplits(next.schema) > CountSplits(table->schema())) {
+    if (Status may = CheckStreamsMaySplit(*shard_); !may) co_return Fail(std::move(may.error()));
+  }
   auto stored = co_await parts_->catalog.Swap(next.name, SwapDefinition{table->version, next}, deadline);
   if (!stored) co_return Fail(std::move(stored.error()));
   const bool has_tasks = next.state == State::kDeleting || Encode(next.schema) != Encode(table->schema());

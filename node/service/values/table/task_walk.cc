@@ -13,8 +13,8 @@ constexpr Duration kFailedPartWaits = std::chrono::seconds(1);
 }  // namespace
 
 TaskWalk::TaskWalk(Catalog* catalog, Task task) : catalog_(catalog), calls_(catalog->calls()), task_(std::move(task)) {
-  // Rules 11 and 8.
-  const bool closes = task_.kind == Task::Kind::kCloseStream;
+  // Rules 11, 26 and 8.
+  const bool closes = task_.kind == Task::Kind::kCloseStream || task_.kind == Task::Kind::kSplitStream;
   const bool purges_index = task_.kind == Task::Kind::kPurge && KindOf(task_.bucket) == BucketKind::kGlobalIndex;
   BeginStage(closes ? Stage::kLastFeeds : purges_index ? Stage::kFirstFeeds : Stage::kSweeps);
 }
@@ -53,7 +53,7 @@ void TaskWalk::BeginStage(Stage stage) {
     next_ = PartitionIn(task_.bucket, task_.next_key);
     parts_[next_++].next_key = std::max(task_.next_key, FirstKeyIn(task_.bucket, 0));
   } else if (stage == Stage::kFirstFeeds || task_.kind == Task::Kind::kBuildIndex ||
-             task_.kind == Task::Kind::kCloseStream) {
+             task_.kind == Task::Kind::kSplitStream || task_.kind == Task::Kind::kCloseStream) {
     for (PartitionId partition = 0; partition < next_; ++partition)
       parts_[partition] = {.awaited = kVersionUnknown, .ended = true};
   }

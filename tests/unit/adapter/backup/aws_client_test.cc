@@ -1,4 +1,4 @@
-#include "node/adapter/backup/aws_client.h"
+#include "common/s3/aws_client.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

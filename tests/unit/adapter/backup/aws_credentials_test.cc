@@ -1,4 +1,4 @@
-#include "node/adapter/backup/aws_credentials.h"
+#include "common/s3/aws_credentials.h"
 
 #include <fmt/chrono.h>
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-#include "node/adapter/backup/backup_url.h"
+#include "common/s3/backup_url.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

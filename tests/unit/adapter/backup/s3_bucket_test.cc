@@ -1,4 +1,4 @@
-#include "node/adapter/backup/s3_bucket.h"
+#include "common/s3/s3_bucket.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

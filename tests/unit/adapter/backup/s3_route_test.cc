@@ -1,4 +1,4 @@
-#include "node/adapter/backup/s3_route.h"
+#include "common/s3/s3_route.h"
 
 #include <gtest/gtest.h>
 

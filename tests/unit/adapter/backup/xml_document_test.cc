@@ -1,4 +1,4 @@
-#include "node/adapter/backup/xml_document.h"
+#include "common/s3/xml_document.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -16,8 +16,9 @@
 #include <thread>
 
 #include "common/base/net.h"
+#include "common/status/status_server.h"
 #include "operator/cluster/spec/job.h"
-#include "operator/controller/status_server.h"
+#include "operator/controller/check_pages.h"
 #include "tests/lib/kube/fake_api_server.h"
 #include "tests/lib/temporary_directory.h"
 
@@ -182,7 +183,7 @@ TEST(RunOperator, ReportsWhyItCannotStart) {
 
 TEST(StatusServer, ListensOnIpv4AndIpv6) {
   const Metrics metrics;
-  const auto pages = StatusServer::Start("::", 0, &metrics, [] { return true; });
+  const auto pages = StatusServer::Start("::", 0, &metrics, [] { return ""; });
   ASSERT_TRUE(pages) << pages.error().message;
   EXPECT_TRUE(CheckPages(fmt::format("http://127.0.37.1:{}", (*pages)->port())));
   if (KernelHasIpv6()) EXPECT_TRUE(CheckPages(fmt::format("http://[::1]:{}", (*pages)->port())));
@@ -206,7 +207,7 @@ class StatusServerGuards : public ::testing::Test {
   }
 
   const Metrics metrics_;
-  const std::unique_ptr<StatusServer> pages_ = *StatusServer::Start("127.0.0.1", 0, &metrics_, [] { return true; });
+  const std::unique_ptr<StatusServer> pages_ = *StatusServer::Start("127.0.0.1", 0, &metrics_, [] { return ""; });
   boost::asio::io_context io_;
 };
 
