@@ -38,7 +38,8 @@ spec:
               if table not in service.tables.all():
                   service.create_table(TableName="orders", BillingMode="PAY_PER_REQUEST",
                                        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
-                                       AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}])
+                                       AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
+                                       StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
               table.put_item(Item={"id": "17", "article": "milk"})
               print("order 17 has", table.get_item(Key={"id": "17"}, ConsistentRead=True)["Item"]["article"])
               END

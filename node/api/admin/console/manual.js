@@ -21,6 +21,7 @@ const kGuides = {
   redis: 'Redis clients',
   dynamodb: 'DynamoDB clients',
   'dynamodb-transactions': 'Transactions, streams',
+  triggers: 'Triggers',
   'global-tables': 'Global tables',
   'dynamodb-import': 'Table import',
   'moving-data': 'Moving data',
