@@ -1,13 +1,11 @@
 #include "node/descriptors.h"
 
-#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <iterator>
-#include <limits>
 
 #include "node/env/async/job.h"
 
@@ -27,19 +25,6 @@ uint64_t DescriptorsInUse() {
 }
 
 }  // namespace
-
-uint64_t DescriptorLimit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 1024;
-  return std::min<uint64_t>(limit.rlim_cur, std::numeric_limits<int>::max());
-}
-
-void RaiseDescriptorLimit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &limit);
-}
 
 uint32_t SiteConnectionsMax(size_t shards) {
   return static_cast<uint32_t>(std::clamp<uint64_t>(DescriptorLimit() / 16 / shards, 16, 4096));

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <memory>
 
+#include "common/base/descriptor_limit.h"
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "node/api_servers.h"
@@ -12,10 +13,6 @@
 #include "node/sizing.h"
 
 namespace dynamo {
-
-uint64_t DescriptorLimit();
-// Raises the soft limit of open files, often 1024, to the hard limit.
-void RaiseDescriptorLimit();
 
 // The connections that one shard accepts on the site port, which others than sites may reach.
 uint32_t SiteConnectionsMax(size_t shards);

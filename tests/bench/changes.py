@@ -42,21 +42,25 @@ class Bench:
         assert load.returncode == 0
 
     def streams(self) -> None:
-        """The share of a node is that of the growth of the stream's files."""
-        rates = {}
-        for shards in (1, 4, 16, 64, 0):
-            with Cluster(self._binaries, ADDRESSES, 64, (*WITH_DYNAMODB, "--shards", "1", *(NO_SPLITS if shards else ()))) as cluster:
-                client = TableClient(ADDRESSES[0])
-                client.call("CreateTable", **with_stream("orders", shards or 1, pk="S", sk="S"))
-                self.writes_a_second(cluster, "orders", self._seconds * (3 if shards == 0 else 0.3))
-                rates[shards] = self.writes_a_second(cluster, "orders", self._seconds)
-                listed = client.stream("orders")["Shards"]
-                open_shards = sum("EndingSequenceNumber" not in shard["SequenceNumberRange"] for shard in listed)
-                cluster.restart(cluster.nodes)
-                held = self.stream_bytes(cluster)
-            print(f"{'fixed' if shards else 'splitting'}, {open_shards} shards: {rates[shards]:.0f} writes a second;",
+        """One stream splits under load. Then it takes turns with streams of fixed shards, in a cluster that splits no more."""
+        with Cluster(self._binaries, ADDRESSES, 64, (*WITH_DYNAMODB, "--shards", "1")) as cluster:
+            TableClient(ADDRESSES[0]).call("CreateTable", **with_stream("orders", 1, pk="S", sk="S"))
+            self.writes_a_second(cluster, "orders", 3 * self._seconds)
+            for node in cluster.nodes:
+                node.options += NO_SPLITS
+            cluster.restart(cluster.nodes)
+            client, held = TableClient(ADDRESSES[0]), self.stream_bytes(cluster)
+            grown = sum("EndingSequenceNumber" not in shard["SequenceNumberRange"] for shard in client.stream("orders")["Shards"])
+            print(f"the stream has grown to {grown} shards;",
                   f"the fullest of {len(held)} nodes holds {max(held) / statistics.mean(held):.2f} times the mean")  # fmt: skip
-        print(f"a splitting stream has {rates.pop(0) / max(rates.values()):.2f} of the best fixed rate")
+
+            fixed = {f"fixed-{shards}": shards for shards in (1, 4, 16, 64)}
+            for table, shards in fixed.items():
+                client.call("CreateTable", **with_stream(table, shards, pk="S", sk="S"))
+            turns = [{table: self.writes_a_second(cluster, table, self._seconds / 5) for table in ("orders", *fixed)} for _ in range(6)]
+        rates = {table: statistics.median(turn[table] for turn in turns[1:]) for table in turns[0]}
+        print("writes a second:", ", ".join(f"{table} {rate:.0f}" for table, rate in rates.items()))
+        print(f"the grown stream has {rates.pop('orders') / max(rates.values()):.2f} of the best fixed rate")
 
     def stream_bytes(self, cluster: Cluster) -> list[float]:
         name = 'dynamo_table_disk_bytes{table="orders",part="stream",index=""}'

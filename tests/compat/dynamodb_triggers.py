@@ -6,9 +6,12 @@ usage: tests/compat/dynamodb_triggers.py BINARIES [TEST...]
 
 from __future__ import annotations
 
+import os
 import pathlib
+import resource
 import signal
 import sys
+import threading
 import time
 import unittest
 from collections.abc import Iterable
@@ -128,6 +131,54 @@ class Triggers(unittest.TestCase):
         for key in range(10):
             self.assertEqual([number for number in numbers if number % 10 == key], list(range(key, 400, 10)))
         wait_until(lambda: len(self.node.stream(self.table)["Shards"]) == 1 + 2 + 8 + 16, minutes=1)
+
+    def test_lambdas_emulator_gets_one_request_at_a_time(self) -> None:
+        busy, overlaps = threading.Lock(), []
+
+        def take_alone(headers: dict[str, str], event: Json) -> tuple[int, Json | None]:
+            overlaps.append(busy.locked())
+            with busy:
+                time.sleep(0.01)  # The function's work.
+                return self.take(headers, event)
+
+        self.receiver.handle = take_alone
+        self.receiver.url += "2015-03-31/functions/function/invocations"
+        set_shards(self.node.call, self.table, 8)
+        self.put(range(60), keys=60)
+        self.trigger(*FROM_OLDEST, "--batch-size", "1", "--parallelization-factor", "2")
+        self.assertEqual((sorted(self.received(60)), any(overlaps)), (list(range(60)), False))
+
+    def test_a_trigger_that_stops_keeps_its_lease_until_its_request_has_ended(self) -> None:
+        began, may_end = threading.Event(), threading.Event()
+
+        def take_slowly(headers: dict[str, str], event: Json) -> tuple[int, Json | None]:
+            began.set()
+            may_end.wait(60)
+            return self.take(headers, event)
+
+        def beat() -> int:
+            return int(self.node.scan(TableName=f"{self.table}.trigger.test", ConsistentRead=True)[0]["beat"]["N"])
+
+        self.receiver.handle = take_slowly
+        trigger = self.trigger(*FROM_OLDEST, "--timeout-seconds", "100")
+        self.put([1])
+        self.assertTrue(began.wait(60))
+        os.kill(trigger.pid, signal.SIGTERM)
+        before = beat()
+        wait_until(lambda: beat() >= before + 2, minutes=1)
+        may_end.set()
+        self.assertEqual(self.received(1), [1])
+
+    def test_many_lanes_fit_the_usual_limit_of_open_files(self) -> None:
+        limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+        set_shards(self.node.call, self.table, 4)
+        self.put(range(1000), keys=1000)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (1024, limits[1]))
+        try:
+            self.trigger(*FROM_OLDEST, "--parallelization-factor", "100")
+        finally:
+            resource.setrlimit(resource.RLIMIT_NOFILE, limits)
+        self.assertEqual(sorted(self.received(1000)), list(range(1000)))
 
     def test_a_poison_record_holds_up_only_its_lane(self) -> None:
         self.poison = {0}

@@ -1,6 +1,5 @@
 // dynamo-bench: generates load on a cluster and reports throughput and latencies.
 #include <fmt/format.h>
-#include <sys/resource.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -16,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/descriptor_limit.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
 #include "common/cli/generate_option.h"
@@ -325,14 +325,6 @@ void WarnOfForwards(const Result<double>& before, const Result<double>& after) {
       *after - *before);
 }
 
-// With --route ring, each request in progress may need a connection to each endpoint.
-void RaiseLimitOfOpenFiles() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  ::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 Status Bench(const Options& options) {
   const Combination combination{.protocol = options.protocol,
                                 .writes = options.workload.writes,
@@ -413,8 +405,10 @@ int main(int argc, char** argv) {
   if (options.writes == "increment") options.workload.writes = dynamo::bench::WriteKind::kIncrement;
   // Not the seed: a second run with the same seed would find its new keys taken.
   options.workload.run = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch().count());
-  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL.
-  dynamo::bench::RaiseLimitOfOpenFiles();
+  std::signal(SIGPIPE, SIG_IGN);          // OpenSSL writes without MSG_NOSIGNAL.
+  // With --route ring, each request in progress may need a connection to each endpoint.
+  dynamo::RaiseDescriptorLimit();
+                                          // endpoint.
   const dynamo::Status done = dynamo::bench::Bench(options);
   if (done) return 0;
   std::cerr << "dynamo-bench: " << done.error().message << '\n';

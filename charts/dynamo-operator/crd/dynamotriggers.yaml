@@ -48,7 +48,7 @@ spec:
               required: [cluster, table, url, startingPosition]
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
-                - {rule: "size(dyn(self)) == 4 + (has(self.user) ? 1 : 0) + (has(self.format) ? 1 : 0) + (has(self.batchSize) ? 1 : 0) + (has(self.maximumBatchingWindowInSeconds) ? 1 : 0) + (has(self.parallelizationFactor) ? 1 : 0) + (has(self.maximumRetryAttempts) ? 1 : 0) + (has(self.maximumRecordAgeInSeconds) ? 1 : 0) + (has(self.bisectBatchOnFunctionError) ? 1 : 0) + (has(self.functionResponseTypes) ? 1 : 0) + (has(self.filterCriteria) ? 1 : 0) + (has(self.timeoutSeconds) ? 1 : 0) + (has(self.headersSecret) ? 1 : 0) + (has(self.caSecret) ? 1 : 0) + (has(self.resources) ? 1 : 0) + (has(self.suspend) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, table, url, startingPosition, user, format, batchSize, maximumBatchingWindowInSeconds, parallelizationFactor, maximumRetryAttempts, maximumRecordAgeInSeconds, bisectBatchOnFunctionError, functionResponseTypes, filterCriteria, timeoutSeconds, headersSecret, caSecret, resources and suspend"}
+                - {rule: "size(dyn(self)) == 4 + (has(self.user) ? 1 : 0) + (has(self.format) ? 1 : 0) + (has(self.batchSize) ? 1 : 0) + (has(self.maximumBatchingWindowInSeconds) ? 1 : 0) + (has(self.parallelizationFactor) ? 1 : 0) + (has(self.maximumConcurrency) ? 1 : 0) + (has(self.maximumRetryAttempts) ? 1 : 0) + (has(self.maximumRecordAgeInSeconds) ? 1 : 0) + (has(self.bisectBatchOnFunctionError) ? 1 : 0) + (has(self.functionResponseTypes) ? 1 : 0) + (has(self.filterCriteria) ? 1 : 0) + (has(self.timeoutSeconds) ? 1 : 0) + (has(self.headersSecret) ? 1 : 0) + (has(self.caSecret) ? 1 : 0) + (has(self.resources) ? 1 : 0) + (has(self.suspend) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, table, url, startingPosition, user, format, batchSize, maximumBatchingWindowInSeconds, parallelizationFactor, maximumConcurrency, maximumRetryAttempts, maximumRecordAgeInSeconds, bisectBatchOnFunctionError, functionResponseTypes, filterCriteria, timeoutSeconds, headersSecret, caSecret, resources and suspend"}
                 - {rule: "self.cluster == oldSelf.cluster && self.table == oldSelf.table", message: cluster and table cannot be changed}
                 - {rule: "self.format == 'Lambda' || !has(self.functionResponseTypes) || size(self.functionResponseTypes) == 0", message: functionResponseTypes needs the format Lambda}
               properties:
@@ -61,6 +61,7 @@ spec:
                 batchSize: {type: integer, format: int32, minimum: 1, maximum: 10000, default: 100, description: Most records in one event.}
                 maximumBatchingWindowInSeconds: {type: integer, format: int32, minimum: 0, maximum: 300, default: 0, description: Time for which a record may wait for a full batch.}
                 parallelizationFactor: {type: integer, format: int32, minimum: 1, maximum: 100, default: 1, description: Requests at a time for each shard.}
+                maximumConcurrency: {type: integer, format: int32, minimum: 1, maximum: 1000, description: "Requests at a time for all shards. If not set, no limit, or 1 for the URL of Lambda's emulator."}
                 maximumRetryAttempts: {type: integer, format: int32, minimum: -1, maximum: 10000, default: -1, description: "Repetitions after which records are stored as failed; -1: no limit."}
                 maximumRecordAgeInSeconds: {type: integer, format: int32, minimum: -1, maximum: 604800, default: -1, description: "Age from which records are stored as failed; -1: no limit."}
                 bisectBatchOnFunctionError: {type: boolean, default: false, description: "Halves a batch that fails, down to one record."}
@@ -91,7 +92,7 @@ spec:
                 caSecret: {type: string, minLength: 1, maxLength: 253, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Secret whose ca.crt has further certificate authorities to trust for url.}
                 resources:
                   type: object
-                  description: "Resources of the container. If not set, it requests 50m of a processor and 128Mi."
+                  description: "Resources of the container. If not set, it requests 50m of a processor and 256Mi."
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
                     - {rule: "size(dyn(self)) == (has(self.requests) ? 1 : 0) + (has(self.limits) ? 1 : 0)", message: "a field is unknown or has no value; the fields are requests and limits"}

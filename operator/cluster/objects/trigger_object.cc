@@ -31,6 +31,7 @@ json::array TriggerArguments(const Object& trigger) {
       {"spec.batchSize", "batch-size"},
       {"spec.maximumBatchingWindowInSeconds", "maximum-batching-window-in-seconds"},
       {"spec.parallelizationFactor", "parallelization-factor"},
+      {"spec.maximumConcurrency", "maximum-concurrency"},
       {"spec.maximumRetryAttempts", "maximum-retry-attempts"},
       {"spec.maximumRecordAgeInSeconds", "maximum-record-age-in-seconds"}};
   for (const auto& [field, option] : kNumbers) {
@@ -64,7 +65,7 @@ json::array TriggerEnvironment(const TriggerInput& input) {
 Object TriggerResources(const Object& trigger) {
   const json::value* asked = kube::Find(trigger, "spec.resources");
   if (asked != nullptr && asked->is_object()) return asked->get_object();
-  return {{"requests", {{"cpu", "50m"}, {"memory", "128Mi"}}}};
+  return {{"requests", {{"cpu", "50m"}, {"memory", "256Mi"}}}};
 }
 
 Object TriggerContainer(const TriggerInput& input) {

@@ -34,8 +34,10 @@ TEST(EventFilter, MatchesAsLambdaDoes) {
 }
 
 TEST(EventFilter, RefusesWhatItWouldMisread) {
-  for (const char* pattern : {"", "[]", R"({"eventName": "INSERT"})", R"({"eventName": []})",
-                              R"({"eventName": [{"suffix": "T"}]})", R"({"eventname": ["INSERT"]})"}) {
+  for (const char* pattern :
+       {"", "[]", R"({"eventName": "INSERT"})", R"({"eventName": []})", R"({"eventName": [{"suffix": "T"}]})",
+        R"({"eventname": ["INSERT"]})", R"({"dynamodb": {"Keys": {"a": {"S": [5]}}}})",
+        R"({"dynamodb": {"NewImage": {"a": {"BOOL": ["true"]}}}})"}) {
     EXPECT_FALSE(EventFilter::Parse({pattern})) << pattern;
   }
 }
@@ -45,7 +47,7 @@ TEST(Verdict, TellsFailuresFromAReceiverThatIsAway) {
   const auto verdict = [&](Result<http::Answer> answer, bool reports = true) {
     return VerdictOn(answer, {&first, &second}, {EventFormat::kLambda, reports});
   };
-  for (const char* body : {"", "null", R"("done")", R"({"batchItemFailures": []})"})
+  for (const char* body : {"", "OK", "null", R"("done")", R"({"batchItemFailures": []})"})
     EXPECT_EQ(verdict(http::Answer{200, {}, body}).outcome, kDelivered) << body;
   for (const char* body :
        {"<html>", R"({"errorType": "KeyError"})", R"({"batchItemFailures": [{"itemIdentifier": "7"}]})"}) {
@@ -57,13 +59,17 @@ TEST(Verdict, TellsFailuresFromAReceiverThatIsAway) {
   EXPECT_EQ(verdict(partly, /*reports=*/false).outcome, kFailed);
   for (const int status : {302, 404, 500}) EXPECT_EQ(verdict(http::Answer{status, {}, ""}).outcome, kFailed);
   for (const int status : {429, 503}) EXPECT_EQ(verdict(http::Answer{status, {}, ""}).outcome, kBusy);
+  EXPECT_EQ(verdict(http::Answer{413, {}, ""}).outcome, kTooLarge);
+  EXPECT_EQ(VerdictOn(http::Answer{200, {}, R"({"errorType": "E"})"}, {&first}, {EventFormat::kCloudEvents}).outcome,
+            kFailed);
   EXPECT_EQ(verdict(Fail(Errc::kUnavailable, "refused")).outcome, kBusy);
   EXPECT_EQ(verdict(Fail(Errc::kTimeout, "silent")).outcome, kFailed);
 }
 
-// The receiver fails at its first poison record, and is sometimes busy.
+// The receiver fails at its first poison record, is sometimes busy, and takes no large batch.
 Verdict AnswerWithPoison(const EventBatch& batch, bool names_records, std::mt19937& random) {
   if (random() % 4 == 0) return {kBusy};
+  if (batch.size() > 12) return {kTooLarge};
   const auto poison = std::ranges::find(batch, "poison", &EventRecord::json);
   if (poison == batch.end()) return {};
   Verdict verdict{kFailed};

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <future>
+
 #include "common/base/steady_now.h"
 #include "common/base/text.h"
 
@@ -255,7 +257,11 @@ Status StreamReader::TakeEndedReaders() {
 
 void StreamReader::StopReaders() {
   for (const auto& [shard, reader] : readers_) reader->RequestStop();
-  for (const auto& [shard, reader] : readers_) reader->Join();
+  const std::future<void> joined = std::async(std::launch::async, [this] {
+    for (const auto& [shard, reader] : readers_) reader->Join();
+  });
+  // Another process would otherwise take the lease while a sink is still at work.
+  while (joined.wait_for(kTurnOfReader) != std::future_status::ready) StoreIfDue();
   CollectPositions();
   not_found_.clear();
   const std::lock_guard lock(mutex_);

@@ -31,9 +31,19 @@ BatchDelivery::Step BatchDelivery::OnVerdict(const Verdict& verdict) {
   switch (verdict.outcome) {
     case Verdict::Outcome::kDelivered: return {.delivered = Pop()};
     case Verdict::Outcome::kBusy: return {.pause = pauses_.Next()};
+    case Verdict::Outcome::kTooLarge: return Bisect() ? Step() : OnFailure({});
     case Verdict::Outcome::kFailed: break;
   }
   return OnFailure(verdict.named);
+}
+
+bool BatchDelivery::Bisect() {
+  if (next().size() == 1) return false;
+  const EventBatch part = Pop();
+  const auto middle = part.begin() + std::ssize(part) / 2;
+  Push({middle, part.end()});
+  Push({part.begin(), middle});
+  return true;
 }
 
 BatchDelivery::Step BatchDelivery::OnFailure(std::vector<size_t> named) {
@@ -45,13 +55,7 @@ BatchDelivery::Step BatchDelivery::OnFailure(std::vector<size_t> named) {
     step.delivered.resize(first);
     for (size_t& place : named) place -= first;
   }
-  if (rules_.bisects && next().size() > 1) {
-    const EventBatch part = Pop();
-    const auto middle = part.begin() + std::ssize(part) / 2;
-    Push({middle, part.end()});
-    Push({part.begin(), middle});
-    return step;
-  }
+  if (rules_.bisects && Bisect()) return step;
   if (rules_.retry_attempts_max == RetryRules::kNoLimit || retries_ < rules_.retry_attempts_max) {
     retries_ = std::min(retries_, INT32_MAX - 1) + 1;
     step.pause = pauses_.Next();

@@ -40,6 +40,8 @@ class BatchDelivery {
   void Push(EventBatch part);
   // The part that follows has had no attempt yet.
   EventBatch Pop();
+  // False: `next` has one record.
+  bool Bisect();
   Step OnFailure(std::vector<size_t> named);
 
   RetryRules rules_;

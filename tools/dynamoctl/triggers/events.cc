@@ -50,20 +50,26 @@ Verdict VerdictOnItemFailures(const json::value& failures, const EventBatch& bat
   return verdict;
 }
 
+// Web frameworks send the name of the status as the body.
+bool IsPlainConsent(std::string_view body) {
+  return body.empty() || SameWord(body, "OK") || SameWord(body, "Created") || SameWord(body, "Accepted");
+}
+
 // Lambda reports a function's error with the status 200 and a header. Its emulator leaves the header out.
-Verdict VerdictOnResult(const http::Answer& answer, const EventBatch& batch, bool reports_item_failures) {
+Verdict VerdictOnResult(const http::Answer& answer, const EventBatch& batch, AnswerRules rules) {
   if (!answer.header("X-Amz-Function-Error").empty()) return FailureOf("the function has failed", answer.body);
-  if (TrimAscii(answer.body).empty()) return {};
+  if (IsPlainConsent(TrimAscii(answer.body))) return {};
   boost::system::error_code malformed;
   json::parse_options options;
   options.max_depth = 256;
   const json::value result = json::parse(answer.body, malformed, {}, options);
+  if (malformed && rules.format == EventFormat::kCloudEvents) return {};
   if (malformed)
     return FailureOf("the receiver's answer must be empty or JSON, as a function's result is", answer.body);
   if (!MemberOf(result, "errorType").is_null()) return FailureOf("the function has failed", answer.body);
   const json::value& failures = MemberOf(result, "batchItemFailures");
   if (failures.is_null() || failures == json::array()) return {};
-  if (reports_item_failures) return VerdictOnItemFailures(failures, batch, answer.body);
+  if (rules.reports_item_failures) return VerdictOnItemFailures(failures, batch, answer.body);
   // Lambda would drop these records.
   return FailureOf("the receiver reports failed records, but the trigger lacks ReportBatchItemFailures", answer.body);
 }
@@ -97,16 +103,16 @@ std::string EventOf(EventFormat format, const EventBatch& batch) {
 }
 
 Verdict VerdictOn(const Result<http::Answer>& answer, const EventBatch& batch, AnswerRules rules) {
-  // Only after a timeout may the receiver have got the request.
+  // With kTimeout, which includes a connection that ends without an answer, the receiver may have got the request.
   if (!answer && answer.error().code == Errc::kTimeout) return FailureOf(answer.error().message, "");
   if (!answer) return {Verdict::Outcome::kBusy, answer.error().message};
   if (!answer->ok()) {
     Verdict verdict = FailureOf(fmt::format("the receiver answers with the status {}", answer->status), answer->body);
     if (answer->status == 429 || answer->status == 503) verdict.outcome = Verdict::Outcome::kBusy;
+    if (answer->status == 413) verdict.outcome = Verdict::Outcome::kTooLarge;
     return verdict;
   }
-  if (rules.format == EventFormat::kCloudEvents) return {};
-  return VerdictOnResult(*answer, batch, rules.reports_item_failures);
+  return VerdictOnResult(*answer, batch, rules);
 }
 
 }  // namespace dynamo::ctl

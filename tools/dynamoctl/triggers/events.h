@@ -34,7 +34,8 @@ std::string EventOf(EventFormat format, const EventBatch& batch);
 
 struct Verdict {
   // kBusy: the receiver has not tried the records, so this uses no attempt.
-  enum class Outcome : uint8_t { kDelivered, kBusy, kFailed };
+  // kTooLarge: it may take fewer of them at once.
+  enum class Outcome : uint8_t { kDelivered, kBusy, kTooLarge, kFailed };
 
   Outcome outcome = Outcome::kDelivered;
   std::string cause = {};

@@ -1,5 +1,6 @@
 #include "tools/dynamoctl/triggers/lanes.h"
 
+#include "common/base/descriptor_limit.h"
 #include "common/base/hash.h"
 #include "common/base/steady_now.h"
 
@@ -9,10 +10,13 @@ namespace {
 // Of all shards together. Each has an equal share, and holds at least one page.
 constexpr size_t kBufferedBytesMax = 64u << 20;
 constexpr size_t kLanesOfAllShardsMax = 1024;
+// With the share of its shard's reader.
+constexpr size_t kDescriptorsOfALane = 10;
 
 size_t LanesOfAShard(const TriggerRules& rules, const StreamListing& stream) {
   const auto open = static_cast<size_t>(std::ranges::count(stream.shards, false, &ListedShard::is_closed));
-  return std::clamp<size_t>(kLanesOfAllShardsMax / std::max<size_t>(open, 1), 1, rules.lanes);
+  const size_t of_all_shards = std::min<size_t>(kLanesOfAllShardsMax, DescriptorLimit() / kDescriptorsOfALane);
+  return std::clamp<size_t>(of_all_shards / std::max<size_t>(open, 1), 1, rules.lanes);
 }
 
 }  // namespace
@@ -128,14 +132,24 @@ bool ShardLanes::AwaitLease() const {
   return !stop_.stop_requested();
 }
 
+// The lease may run out while the lane waits for its turn.
+std::optional<Verdict> ShardLanes::PostInTurn(const EventBatch& batch, Sender* sender) {
+  if (!context_->turns.Take(stop_)) return std::nullopt;
+  std::optional<Verdict> verdict;
+  if (AwaitLease()) verdict = sender->receiver.Post(batch);
+  context_->turns.GiveBack();
+  return verdict;
+}
+
 bool ShardLanes::Deliver(EventBatch batch, Lane* lane, Sender* sender) {
   for (BatchDelivery delivery(std::move(batch), rules_.retries); !delivery.done();) {
-    if (!AwaitLease()) return false;
     if (const EventBatch expired = delivery.TakeExpired(SystemTime()); !expired.empty()) {
       if (!GiveUp(expired, "it is older than the maximum record age", lane, sender)) return false;
       continue;
     }
-    const Verdict verdict = sender->receiver.Post(delivery.next());
+    const std::optional<Verdict> answered = PostInTurn(delivery.next(), sender);
+    if (!answered) return false;
+    const Verdict& verdict = *answered;
     if (verdict.outcome == Verdict::Outcome::kDelivered) {
       sender->problem.Clear();
     } else {

@@ -11,6 +11,7 @@
 #include "tools/dynamoctl/triggers/event_filter.h"
 #include "tools/dynamoctl/triggers/failed_records.h"
 #include "tools/dynamoctl/triggers/receiver.h"
+#include "tools/dynamoctl/triggers/request_turns.h"
 
 namespace dynamo::ctl {
 
@@ -20,7 +21,8 @@ struct TriggerRules {
   RetryRules retries = {};
   size_t batch_size = 0;
   Duration batching_window{0};
-  size_t lanes = 1;  // Of each shard.
+  size_t lanes = 1;                      // Of each shard.
+  size_t requests_at_a_time = SIZE_MAX;  // Of all shards.
 };
 
 // What the lanes of all shards share. It outlives them, as do the pointers.
@@ -30,6 +32,7 @@ struct TriggerContext {
   const Checkpoints* lease = nullptr;
   Problems* problems = nullptr;
   Counter *delivered = nullptr, *filtered = nullptr, *failed = nullptr;
+  RequestTurns turns{rules->requests_at_a_time};
   std::atomic<size_t> shards = 0;  // That have lanes.
 };
 
@@ -73,6 +76,8 @@ class ShardLanes final : public ShardSink {
   void Run(Lane* lane);
   // Empty: after a stop.
   EventBatch AwaitBatch(Lane* lane);
+  // nullopt: after a stop.
+  std::optional<Verdict> PostInTurn(const EventBatch& batch, Sender* sender);
   // These three return false after a stop.
   bool Deliver(EventBatch batch, Lane* lane, Sender* sender);
   bool AwaitLease() const;

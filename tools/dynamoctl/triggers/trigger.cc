@@ -5,6 +5,7 @@
 #include "common/admin/log_window.h"
 #include "common/admin/metrics_text.h"
 #include "common/admin/trigger_metrics.h"
+#include "common/base/descriptor_limit.h"
 #include "common/base/stop_signals.h"
 #include "common/status/status_server.h"
 #include "tools/dynamoctl/output_text.h"
@@ -132,6 +133,7 @@ class RunningTrigger final : public StreamConsumer {
 }  // namespace
 
 Status RunTrigger(const Trigger& trigger, std::ostream* log) {
+  RaiseDescriptorLimit();
   const std::stop_token stop = StopBySignals();
   return RunningTrigger(&trigger, LogInto(log)).Run(stop);
 }

@@ -16,12 +16,15 @@ namespace dynamo::ctl {
 namespace {
 
 constexpr std::chrono::seconds kRetryAtStart{60};
+// AWS's runtime interface emulator, which has this path alone, crashes at a second request beside the first.
+constexpr std::string_view kPathOfTheEmulator = "/2015-03-31/functions/function/invocations";
 
 struct TriggerArguments {
   std::string table, name, url, format = "Lambda", starting_position;
   std::vector<std::string> filters, headers;
   std::string headers_folder, ca_file, source_user, source_password_file;
   size_t batch_size = 100, lanes = 1;
+  std::optional<size_t> concurrency;
   int window_seconds = 0, timeout_seconds = 30;
   RetryRules retries;
   bool reports_item_failures = false;
@@ -55,12 +58,15 @@ Result<TriggerRules> RulesOf(const TriggerArguments& arguments) {
   Result<EventFilter> filter = EventFilter::Parse(arguments.filters);
   if (!filter) return Fail(std::move(filter.error()));
   const size_t batch_size = receiver->rules.format == EventFormat::kLambda ? arguments.batch_size : 1;
+  const size_t concurrency =
+      arguments.concurrency.value_or(receiver->target.starts_with(kPathOfTheEmulator) ? 1 : SIZE_MAX);
   return TriggerRules{*std::move(receiver),
                       *std::move(filter),
                       arguments.retries,
                       batch_size,
                       std::chrono::seconds(arguments.window_seconds),
-                      arguments.lanes};
+                      arguments.lanes,
+                      concurrency};
 }
 
 // The table whose changes are sent, and the state table.
@@ -254,6 +260,10 @@ void AddBatchOptions(CLI::App* command, TriggerArguments* arguments) {
   command->add_option("--parallelization-factor", arguments->lanes, "Requests at a time for each shard")
       ->check(CLI::Range(1, 100))
       ->capture_default_str();
+  command
+      ->add_option("--maximum-concurrency", arguments->concurrency,
+                   "Requests at a time for all shards; default: no limit, or 1 for the URL of Lambda's emulator")
+      ->check(CLI::Range(1, 1000));
   RetryRules& retries = arguments->retries;
   command
       ->add_option("--maximum-retry-attempts", retries.retry_attempts_max,
