@@ -151,12 +151,23 @@ class Exports(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(self.imported(f"exports/{self.table}"), [item])
 
+    def test_a_later_ttl_does_not_reach_the_imported_table(self) -> None:
+        self.node.call("PutItem", TableName=self.table, Item=account(1) | {"created": {"N": str(int(time.time()))}})
+        moment = self.next_second()
+        self.node.call("UpdateTimeToLive", TableName=self.table, TimeToLiveSpecification={"Enabled": True, "AttributeName": "created"})
+        self.ended(self.start(ExportTime=moment))
+        self.assertEqual(len(self.imported(f"exports/{self.table}")), 1)
+        ttl = self.node.call("DescribeTimeToLive", TableName=f"{self.table}-copy")
+        self.assertEqual(ttl["TimeToLiveDescription"]["TimeToLiveStatus"], "DISABLED")
+
     def test_refusals_name_their_cause(self) -> None:
         self.node.create_table("unprotected", id="S")
         request = {"TableArn": self.arn, "S3Bucket": BUCKET, "S3Prefix": "exports/refused"}
         self.node.call("ExportTableToPointInTime", **request, ClientToken="token")
         for change, error, cause in (
-            ({"S3Prefix": "log"}, INVALID, "export-allowed-urls"),
+            ({"S3Prefix": "other"}, INVALID, "export-allowed-urls"),
+            ({"S3Prefix": "exports/of-cluster/log/exports"}, INVALID, "own folder"),
+            ({"S3Prefix": "exports/blank "}, INVALID, "blank"),
             ({"S3Prefix": "exports/../log"}, INVALID, ""),
             ({"ExportFormat": "ION"}, INVALID, "ION"),
             ({"ExportTime": 1_700_000_000}, "InvalidExportTimeException", "EarliestRestorableDateTime"),
@@ -196,7 +207,7 @@ def main() -> int:
         with Cluster(binaries, ADDRESSES, 8, options) as Exports.cluster:
             require_signatures(Exports.cluster, *(user(name, name, table="granted") for name in ("read", "manage")))
             signing_client(ADDRESSES[0]).create_table("first", id="S")
-            Exports.cluster.administer("backup", "log", f"s3://{BUCKET}/log", "--wait")
+            Exports.cluster.administer("backup", "log", f"s3://{BUCKET}/exports/of-cluster", "--wait")
             return 0 if unittest.main(exit=False, warnings="ignore").result.wasSuccessful() else 1
 
 

@@ -405,10 +405,10 @@ int main(int argc, char** argv) {
   if (options.writes == "increment") options.workload.writes = dynamo::bench::WriteKind::kIncrement;
   // Not the seed: a second run with the same seed would find its new keys taken.
   options.workload.run = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch().count());
-  std::signal(SIGPIPE, SIG_IGN);          // OpenSSL writes without MSG_NOSIGNAL.
+  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL.
   // With --route ring, each request in progress may need a connection to each endpoint.
   dynamo::RaiseDescriptorLimit();
-                                          // endpoint.
+  // endpoint.
   const dynamo::Status done = dynamo::bench::Bench(options);
   if (done) return 0;
   std::cerr << "dynamo-bench: " << done.error().message << '\n';

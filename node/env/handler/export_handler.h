@@ -53,13 +53,15 @@ struct TableExport {
   uint64_t items = 0, bytes = 0;  // The size is that which DynamoDB counts.
   std::string failure = {};
   std::optional<PlaceOfExport> place = {};
+  uint64_t maker = 0;  // The random id of the process that makes it; 0: none has begun.
+  uint64_t beat = 0;   // The maker raises it while it works.
 
   // These two are within the order's URL.
   std::string folder() const { return "AWSDynamoDB/" + id; }
   std::string summary_file() const { return folder() + "/manifest-summary.json"; }
   static auto Fields(auto& self) {
     return std::tie(self.id, self.order, self.log_url, self.state, self.started_us, self.ended_us, self.items,
-                    self.bytes, self.failure, self.place);
+                    self.bytes, self.failure, self.place, self.maker, self.beat);
   }
 };
 

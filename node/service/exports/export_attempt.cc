@@ -84,7 +84,7 @@ Async<Status> ExportAttempt::ReadManifest() {
 }
 
 Async<Status> ExportAttempt::SortChanges() {
-  const std::string folder = fmt::format("{}/{:016x}", kFolderOfRuns, shard_->env.random->Secret());
+  const std::string folder = fmt::format("{}/{:016x}", FolderOfRuns(state_->id), shard_->env.random->Secret());
   changes_.emplace(SortedChanges::Options{log_, folder, manifest_.ring_seed(), place_.from_stamp, buffer_bytes_},
                    &throttle_);
   for (const peer::ChangesFile& file : manifest_.cut().files()) {

@@ -8,8 +8,8 @@
 
 namespace dynamo {
 
-// Of the log's folder. It has the runs of SortedChanges.
-inline constexpr char kFolderOfRuns[] = "exports";
+// Within the log's folder. It has the runs of SortedChanges.
+inline std::string FolderOfRuns(const std::string& export_id) { return "exports/" + export_id; }
 
 class ExportAttempt {
  public:

@@ -12,7 +12,7 @@
 namespace dynamo {
 namespace {
 
-constexpr Duration kLookAtLeaderEvery = std::chrono::seconds(2);
+constexpr Duration kExportBeatsEvery = std::chrono::seconds(5), kExportTakenOverAfter = std::chrono::seconds(30);
 constexpr int kExportAttemptsMax = 8;
 
 bool MayPassLater(const Error& error) {
@@ -47,15 +47,29 @@ Async<Result<Duration>> ExportRunner::Turn() {
   if (!running) co_return Fail(std::move(running.error()));
   if (running->exports.empty()) {
     failed_attempts_.clear();
+    beats_.clear();
     co_return Job::kUntilWoken;
   }
+  if (self_ == 0) self_ = shard_->env.random->Secret() | 1;
   Status all;
+  Duration pause = Job::kNoPause;
   for (const TableExport& state : running->exports) {
     if (!co_await calls_->NodeLeads(table::kCatalogPartition)) co_return Job::kUntilWoken;
+    if (!MayTake(state)) {
+      pause = kExportBeatsEvery;
+      continue;
+    }
     const Status advanced = co_await Advance(state);
     if (!advanced) all = Fail(advanced.error().code, fmt::format("export {}: {}", state.id, advanced.error().message));
   }
-  co_return all.map([] { return Job::kNoPause; });
+  co_return all.map([pause] { return pause; });
+}
+
+bool ExportRunner::MayTake(const TableExport& state) {
+  if (state.maker == 0 || state.maker == self_) return true;
+  SeenBeat& seen = beats_[state.id];
+  if (seen.beat != state.beat) seen = {state.beat, shard_->Now()};
+  return shard_->Now() >= seen.since + kExportTakenOverAfter;
 }
 
 Async<Status> ExportRunner::Advance(TableExport state) {
@@ -64,9 +78,14 @@ Async<Status> ExportRunner::Advance(TableExport state) {
   if (!stored) co_return Fail(stored.error());
   if (stored->state != TableExport::State::kRunning) co_return co_await exports_->End(*stored);
 
+  if (const Result<bool> holds = co_await exports_->Hold(state.id, self_, state.beat); holds != true)
+    co_return holds.map([](bool) {});
+  if (state.maker != 0)
+    shard_->env.log.Info("table_export_begins_again export={} table={}", state.id, state.order.table);
+
   const auto progress = std::make_shared<BackupProgress>();
   progress->operation_id = "export-" + state.id;
-  const Status made = co_await AttemptWhileLeading(&state, progress);
+  const Status made = co_await AttemptWhileHolding(&state, progress);
   if (progress->cancelled) co_return Status{};
   if (!made && MayPassLater(made.error()) && ++failed_attempts_[state.id] < kExportAttemptsMax) co_return made;
   state.state = made ? TableExport::State::kCompleted : TableExport::State::kFailed;
@@ -88,11 +107,11 @@ Async<Status> ExportRunner::Advance(TableExport state) {
   co_return Status{};
 }
 
-Async<Status> ExportRunner::AttemptWhileLeading(TableExport* state, BackupProgressPtr progress) {
+Async<Status> ExportRunner::AttemptWhileHolding(TableExport* state, BackupProgressPtr progress) {
   const Awaited<Status> ended(shard_->env.scope);
   shard_->env.scope->Spawn(PassResult(Attempt(state, progress), ended));
-  while (!co_await ended.WaitUntil(shard_->env.clock, shard_->Now() + kLookAtLeaderEvery)) {
-    if (!progress->cancelled) progress->cancelled = !co_await calls_->NodeLeads(table::kCatalogPartition);
+  while (!co_await ended.WaitUntil(shard_->env.clock, shard_->Now() + kExportBeatsEvery)) {
+    if (co_await exports_->Hold(state->id, self_, std::nullopt) == false) progress->cancelled = true;
   }
   co_return ended.Take();
 }
@@ -112,11 +131,11 @@ Async<Status> ExportRunner::Attempt(TableExport* state, BackupProgressPtr progre
   if (!base.ParseFromString(state->place->base)) co_return Fail(table::MalformedRecord());
   progress->job.backup = base.id();
 
-  co_await DeleteRuns(*log);
+  co_await DeleteRuns(*log, state->id);
   ExportAttempt attempt(shard_, *log, *destination, state, progress);
   const Status made = co_await WhileReading(shard_, *log, progress, attempt.Run());
-  // The runs may be those of the next leader.
-  if (!progress->cancelled) co_await DeleteRuns(*log);
+  // The runs may be those of the next maker.
+  if (!progress->cancelled) co_await DeleteRuns(*log, state->id);
   co_return made;
 }
 
@@ -134,8 +153,8 @@ Async<Result<PlaceOfExport>> ExportRunner::FindPlace(const TableExport* state) {
   co_return PlaceOfExport{start->base.SerializeAsString(), end->stamp, start->stamp};
 }
 
-Async<> ExportRunner::DeleteRuns(BackupStoragePtr log) {
-  const Status deleted = co_await DeleteFolder(shard_->env.scope, std::move(log), kFolderOfRuns);
+Async<> ExportRunner::DeleteRuns(BackupStoragePtr log, std::string id) {
+  const Status deleted = co_await DeleteFolder(shard_->env.scope, std::move(log), FolderOfRuns(id));
   if (!deleted) shard_->env.log.Warn("table_export_files_not_deleted error={}", Quoted(deleted.error().message));
 }
 

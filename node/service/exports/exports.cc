@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/text.h"
 #include "common/base/url_prefix.h"
 #include "node/protocol/log_files.h"
 #include "node/protocol/protocol_versions.h"
@@ -88,6 +89,7 @@ Status Exports::CheckDestination(const ExportOrder& order) const {
                             "Kubernetes, with spec.backup.allowedUrls",
                             order.url));
   }
+  if (Trimmed(order.url) != order.url) return Fail(Errc::kInvalidArgument, "the destination must not end with a blank");
   return shard_->env.backups->OpenOnTerms(order.url, order.terms).map([](const auto&) {});
 }
 
@@ -118,6 +120,9 @@ Async<Result<TableExport>> Exports::Start(ExportOrder order) {
   if (Status valid = CheckDestination(order); !valid) co_return Fail(std::move(valid.error()));
   const Result<peer::LogState> log = co_await log_->Read();
   if (!log) co_return Fail(log.error());
+  if (IsBelow(order.url, std::string(WithoutEndSlashes(log->url())) + "/log"))
+    co_return Fail(Errc::kInvalidArgument,
+                   fmt::format("{} is within the log's own folder, which it cleans", order.url));
   const WallMicros now = shard_->CorrectedWallTime();
   const TableExport added{NewPinId(now, shard_->env.random->Secret()), std::move(order), log->url(),
                           TableExport::State::kRunning, now};
@@ -164,6 +169,18 @@ Async<Result<std::vector<TableExport>>> Exports::List(std::string before, size_t
 }
 
 // ---- For the node that makes the exports
+
+Async<Result<bool>> Exports::Hold(std::string id, uint64_t maker, std::optional<uint64_t> seen_beat) {
+  bool holds = false;
+  const Status stored = co_await ChangeRunning([&](std::vector<TableExport>* running) {
+    const auto found = std::ranges::find(*running, id, &TableExport::id);
+    holds = found != running->end() && (found->maker == maker || found->beat == seen_beat);
+    if (!holds) return;
+    found->maker = maker;
+    ++found->beat;
+  });
+  co_return stored.map([holds] { return holds; });
+}
 
 Async<Result<PlaceOfExport>> Exports::FixPlace(std::string id, PlaceOfExport place) {
   std::optional<PlaceOfExport> fixed;

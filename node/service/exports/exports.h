@@ -25,6 +25,8 @@ class Exports final : public ExportHandler {
     consistent::Version version = 0;
   };
   Async<Result<Running>> ReadRunning();
+  // Raises the beat if the export is this maker's, or takes it over if it still has `seen_beat`. False: neither.
+  Async<Result<bool>> Hold(std::string id, uint64_t maker, std::optional<uint64_t> seen_beat);
   // Returns the place that the export has afterwards: the first one counts. kNotFound: it has ended.
   Async<Result<PlaceOfExport>> FixPlace(std::string id, PlaceOfExport place);
   // The first outcome counts.

@@ -54,7 +54,7 @@ Async<Status> SortedChanges::LoadBlock(Run* run) {
   const Result<Bytes> stored = co_await options_.storage->Get(name, block.offset, block.bytes);
   peer::BackupRecords records;
   const Status read = stored.and_then([&records](const Bytes& bytes) { return DecodeBackupBlock(bytes, &records); });
-  // Another leader may have deleted the file. The next attempt writes it again.
+  // Another maker may have deleted the file. The next attempt writes it again.
   if (!read) co_return Fail(Errc::kUnavailable, name + ": " + read.error().message);
   for (peer::BackupRecord& record : *records.mutable_records()) {
     ChangeOrder order = OrderOf(record);

@@ -116,7 +116,8 @@ Status CheckFits(const json::value& source, const json::value& target) {
   if (KeyTextOf(like) != KeyTextOf(table))
     return Fail(Errc::kConflict, fmt::format("table {} has the key {}, but the source has the key {}",
                                              StringIn(table, "TableName"), KeyTextOf(table), KeyTextOf(like)));
-  if (const std::string ttl = TtlAttributeOf(target); !ttl.empty() && ttl != TtlAttributeOf(source))
+  const bool names_ttl = !MemberOf(source, "TimeToLiveDescription").is_null();
+  if (const std::string ttl = TtlAttributeOf(target); names_ttl && !ttl.empty() && ttl != TtlAttributeOf(source))
     return Fail(Errc::kConflict,
                 fmt::format("the table's TTL on {} would delete items that the source keeps; disable it first", ttl));
   for (const json::value& defined : ArrayIn(table, "AttributeDefinitions")) {

@@ -54,8 +54,8 @@ ExportOrder OrderOfExport(const Request& request, const table::Definition& table
                     UuidOf(table.schema.id),
                     std::string(WithoutEndSlashes(url))};
   order.time_us = (request.now() / kMicrosOfAMillisecond + 1) * kMicrosOfAMillisecond;
-  order.definition = json::serialize(
-      json::object{{"Table", DescriptionOf(request, table)}, {"TimeToLiveDescription", TtlDescriptionOf(table)}});
+  // Without the TTL, which may be younger than the export's time, and would delete the imported items.
+  order.definition = json::serialize(json::object{{"Table", DescriptionOf(request, table)}});
   return order;
 }
 

@@ -53,10 +53,11 @@ Result<RecoveryWindow> WindowForRequest(const table::Definition& table, const Lo
   if (const std::optional<RecoveryWindow> window = RecoveryWindowOf(table.schema.id, settings, log)) return *window;
   return Refuse(
       "PointInTimeRecoveryUnavailableException",
-      fmt::format("Point in time recovery is not enabled for table '{}'{}; dynamoctl backup restore --at and dynamoctl "
-                  "export --at take any table at a time that the log of tables has",
-                  table.name,
-                  AsksForRecovery(table.schema.id, settings) ? ", because the log is stopped or not current" : ""));
+      fmt::format(
+          "Point in time recovery is not enabled for table '{}'{}; dynamoctl backup restore --at{} any table at "
+          "a time that the log of tables has",
+          table.name, AsksForRecovery(table.schema.id, settings) ? ", because the log is stopped or not current" : "",
+          log.url.empty() ? " takes" : " and dynamoctl export --at take"));
 }
 
 Status CheckLog(const LogStatus& log) {

@@ -149,6 +149,32 @@ TEST(Exports, EndAlthoughTheirNodeCrashesAndTheStorageFails) {
   EXPECT_EQ(imported, cluster.tags);
 }
 
+TEST(Exports, GoOnWhileTheCatalogChangesItsLeader) {
+  ExportingCluster cluster;
+  Rng rng = cluster.world().MakeRng("changes");
+  cluster.StartLog();
+  cluster.Change(rng, 300);
+  const TableExport started = Must(cluster.On(cluster.exports().Start(cluster.OrderOf(cluster.Logged()))));
+  cluster.backups().SetLatency(200ms, 200ms);
+  SimBackupFolders::Files& files = cluster.backups().files(kExportsUrl);
+  const std::string first_file = started.folder() + "/_started";
+  ASSERT_TRUE(cluster.RunUntil([&] { return files.erase(first_file) == 1; }, 1min));
+  for (size_t node = 0; node < cluster.size(); ++node) {
+    for (size_t other = 0; other < cluster.size(); ++other) {
+      if (other != node) cluster.CutLink(node, other);
+    }
+    cluster.RunFor(6s);
+    cluster.network().HealAll();
+    cluster.RunFor(6s);
+  }
+  ASSERT_FALSE(files.contains(started.summary_file()));
+  cluster.backups().SetLatency(1ms, 1ms);
+  ExportingCluster::Tags imported;
+  cluster.Apply(cluster.AwaitEnd(started.id), &imported);
+  EXPECT_EQ(imported, cluster.tags);
+  EXPECT_FALSE(files.contains(first_file));
+}
+
 TEST(Exports, TokenRepeatsOnlyTheSameOrder) {
   ExportingCluster cluster;
   cluster.StartLog();
