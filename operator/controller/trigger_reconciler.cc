@@ -59,6 +59,16 @@ std::string WhyPodFails(const Object& pod) {
   return MessageOfCondition(pod, "PodScheduled", "False");
 }
 
+std::string HashOfPods(const Object& deployment) {
+  const kube::json::value* pods = kube::Find(deployment, "spec.template");
+  return pods == nullptr ? "" : kube::AnnotationOf(pods->as_object(), kAppliedAnnotation);
+}
+
+bool RunsTheSame(const Object& deployment, const Object& other) {
+  return HashOfPods(deployment) == HashOfPods(other) &&
+         kube::IntAt(deployment, "spec.replicas") == kube::IntAt(other, "spec.replicas");
+}
+
 kube::json::value NumberOrNull(std::optional<int64_t> number) {
   return number ? kube::json::value(*number) : kube::json::value();
 }
@@ -165,8 +175,7 @@ TriggerReconciler::State TriggerReconciler::AskPod(const Object& pod) {
 Answer<TriggerReconciler::State> TriggerReconciler::StateOfPods(const Object& trigger, const Object& deployment) {
   const auto pods = kube::LiveReader(client()).List(kube::Pods(), kube::NamespaceOf(trigger), TriggerSelector(trigger));
   if (!pods) return tl::unexpected(pods.error());
-  const std::string wanted =
-      kube::AnnotationOf(kube::Find(deployment, "spec.template")->as_object(), kAppliedAnnotation);
+  const std::string wanted = HashOfPods(deployment);
   const auto current = std::ranges::find_if(pods->items, [&wanted](const Object& pod) {
     return !kube::IsBeingDeleted(pod) && StringAt(pod, "status.phase") != "Failed" &&
            kube::AnnotationOf(pod, kAppliedAnnotation) == wanted;
@@ -175,6 +184,14 @@ Answer<TriggerReconciler::State> TriggerReconciler::StateOfPods(const Object& tr
   if (const std::string refusal = MessageOfCondition(deployment, "ReplicaFailure", "True"); !refusal.empty())
     return State{"PodFails", refusal};
   return State{kTriggerStarts, fmt::format("the Deployment {} has no current pod yet", kube::NameOf(deployment))};
+}
+
+Answer<TriggerReconciler::State> TriggerReconciler::StopFor(State obstacle, const Object& deployment) {
+  if (deployment.empty()) return obstacle;
+  const auto deleted = client()->Delete(kube::Deployments(), kube::NamespaceOf(deployment), kube::NameOf(deployment),
+                                        {kube::UidOf(deployment)});
+  if (!deleted) return tl::unexpected(deleted.error());
+  return obstacle;
 }
 
 Answer<TriggerReconciler::State> TriggerReconciler::Run(const Object& trigger) {
@@ -191,22 +208,24 @@ Answer<TriggerReconciler::State> TriggerReconciler::Run(const Object& trigger) {
        {&TriggerReconciler::ReadCluster, &TriggerReconciler::ReadLogin, &TriggerReconciler::ReadSecretsOfReceiver}) {
     const auto obstacle = (this->*read)(&input);
     if (!obstacle) return tl::unexpected(obstacle.error());
-    if (!*obstacle) continue;
-    // A pod with an earlier spec would go on sending, although the trigger is suspended or has another URL.
-    if (!before->empty()) {
-      const auto deleted =
-          client()->Delete(kube::Deployments(), kube::NamespaceOf(trigger), name, {kube::UidOf(*before)});
-      if (!deleted) return tl::unexpected(deleted.error());
-    }
-    return **obstacle;
+    if (*obstacle) return StopFor(**obstacle, *before);
   }
 
-  const auto deployment = client()->Apply(kube::Deployments(), RenderTriggerDeployment(input));
-  if (!deployment) return tl::unexpected(deployment.error());
+  const Object wanted = RenderTriggerDeployment(input);
+  const auto deployment = client()->Apply(kube::Deployments(), wanted);
+  if (!deployment && RunsTheSame(*before, wanted)) return tl::unexpected(deployment.error());
+  if (!deployment) return StopFor({"ObjectRefused", deployment.error().message}, *before);
   if (kube::BoolAt(trigger, "spec.suspend")) return State{"Suspended", "spec.suspend is true"};
   if (input.cluster.hibernated)
     return State{"Hibernated", fmt::format("spec.hibernated of the cluster {} is true", input.cluster.name)};
   return StateOfPods(trigger, *deployment);
+}
+
+void TriggerReconciler::KeepWhatOutlastsThePod(const Object& trigger, State* state) {
+  if (!state->failed_records && kube::Find(trigger, "status.failedRecords") != nullptr)
+    state->failed_records = kube::IntAt(trigger, "status.failedRecords");
+  const std::optional<uint64_t> gap_us = kube::ParseTime(StringAt(trigger, "status.lastGapAt"));
+  if (!state->last_gap_seconds && gap_us) state->last_gap_seconds = static_cast<int64_t>(*gap_us / 1'000'000);
 }
 
 void TriggerReconciler::Publish(const std::string& key, const State& state) {
@@ -228,7 +247,8 @@ void TriggerReconciler::Publish(const std::string& key, const State& state) {
 NextPass TriggerReconciler::Pass(Subject* subject) {
   const Object trigger = subject->object();
   if (kube::IsBeingDeleted(trigger)) return std::nullopt;
-  const Answer<State> state = Run(trigger);
+  Answer<State> state = Run(trigger);
+  if (state) KeepWhatOutlastsThePod(trigger, &*state);
   Publish(kube::KeyOf(trigger), state.value_or(State{}));
   if (!state) return tl::unexpected(state.error());
   Object fields{{"lagSeconds", NumberOrNull(state->lag_seconds)},

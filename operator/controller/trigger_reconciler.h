@@ -39,8 +39,11 @@ class TriggerReconciler final : public ResourceReconciler {
   kube::Answer<std::optional<State>> ReadSecretsOfReceiver(TriggerInput* input);
   // Empty: there is none.
   kube::Answer<kube::Object> Find(const kube::Resource& resource, const kube::Object& trigger, const std::string& name);
+  // A pod with an earlier spec would go on sending, although the trigger is suspended or has another URL.
+  kube::Answer<State> StopFor(State obstacle, const kube::Object& deployment);
   kube::Answer<State> StateOfPods(const kube::Object& trigger, const kube::Object& deployment);
   State AskPod(const kube::Object& pod);
+  static void KeepWhatOutlastsThePod(const kube::Object& trigger, State* state);
   void Publish(const std::string& key, const State& state);
 
   Metrics* const metrics_;

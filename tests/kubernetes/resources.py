@@ -43,6 +43,7 @@ def refusals(kube: Kubernetes) -> str:
               ("spec.backup.log.days", clusters.cluster("x", backup={"log": {"url": URL, "days": 0}}))]
     trigger = {"table": "orders", "url": "http://mail/", "startingPosition": "LATEST"}
     wrong += [("spec.url", resource("DynamoTrigger", "x", **trigger | {"url": "mail"})),
+              ("spec.resources.limits.memory", resource("DynamoTrigger", "x", **trigger, resources={"limits": {"memory": "256MB"}})),
               ("55 characters", resource("DynamoTrigger", "x" * 56, **trigger)),
               ("a field is unknown", resource("DynamoTrigger", "x", **trigger, BatchSize=1))]
     get = ["riak_kv.get"]

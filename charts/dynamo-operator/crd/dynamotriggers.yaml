@@ -50,6 +50,7 @@ spec:
               x-kubernetes-validations:
                 - {rule: "size(dyn(self)) == 4 + (has(self.user) ? 1 : 0) + (has(self.format) ? 1 : 0) + (has(self.batchSize) ? 1 : 0) + (has(self.maximumBatchingWindowInSeconds) ? 1 : 0) + (has(self.parallelizationFactor) ? 1 : 0) + (has(self.maximumConcurrency) ? 1 : 0) + (has(self.maximumRetryAttempts) ? 1 : 0) + (has(self.maximumRecordAgeInSeconds) ? 1 : 0) + (has(self.bisectBatchOnFunctionError) ? 1 : 0) + (has(self.functionResponseTypes) ? 1 : 0) + (has(self.filterCriteria) ? 1 : 0) + (has(self.timeoutSeconds) ? 1 : 0) + (has(self.headersSecret) ? 1 : 0) + (has(self.caSecret) ? 1 : 0) + (has(self.resources) ? 1 : 0) + (has(self.suspend) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, table, url, startingPosition, user, format, batchSize, maximumBatchingWindowInSeconds, parallelizationFactor, maximumConcurrency, maximumRetryAttempts, maximumRecordAgeInSeconds, bisectBatchOnFunctionError, functionResponseTypes, filterCriteria, timeoutSeconds, headersSecret, caSecret, resources and suspend"}
                 - {rule: "self.cluster == oldSelf.cluster && self.table == oldSelf.table", message: cluster and table cannot be changed}
+                - {rule: "self.maximumRecordAgeInSeconds == -1 || self.maximumRecordAgeInSeconds >= 60", message: maximumRecordAgeInSeconds must be -1 or at least 60}
                 - {rule: "self.format == 'Lambda' || !has(self.functionResponseTypes) || size(self.functionResponseTypes) == 0", message: functionResponseTypes needs the format Lambda}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
@@ -97,8 +98,8 @@ spec:
                   x-kubernetes-validations:
                     - {rule: "size(dyn(self)) == (has(self.requests) ? 1 : 0) + (has(self.limits) ? 1 : 0)", message: "a field is unknown or has no value; the fields are requests and limits"}
                   properties:
-                    requests: {type: object, maxProperties: 8, additionalProperties: {x-kubernetes-int-or-string: true}, description: What the container is guaranteed.}
-                    limits: {type: object, maxProperties: 8, additionalProperties: {x-kubernetes-int-or-string: true}, description: What the container may use.}
+                    requests: {type: object, maxProperties: 8, additionalProperties: {x-kubernetes-int-or-string: true, pattern: '^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$'}, description: What the container is guaranteed.}
+                    limits: {type: object, maxProperties: 8, additionalProperties: {x-kubernetes-int-or-string: true, pattern: '^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$'}, description: What the container may use.}
                 suspend: {type: boolean, default: false, description: "Stops the trigger. It goes on where it was, as far as the stream still has the records."}
             status:
               type: object

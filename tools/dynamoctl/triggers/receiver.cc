@@ -34,6 +34,7 @@ Status AddHeadersOfFolder(const std::string& folder, http::Headers* headers) {
     const Result<std::string> value =
         ReadSmallFile(file).and_then([&file](const std::string& bytes) { return DecodeText(bytes, file); });
     if (!value) return Fail(value.error());
+    if (Trimmed(*value).empty()) return Fail(Errc::kInvalidArgument, file.string() + " is empty");
     if (Status added = AddHeader(file.filename().string(), *value, headers); !added)
       return Fail(added.error().code, fmt::format("{}: {}", file.string(), added.error().message));
   }

@@ -6,6 +6,7 @@
 #include "common/admin/metrics_text.h"
 #include "common/admin/trigger_metrics.h"
 #include "common/base/descriptor_limit.h"
+#include "common/base/steady_now.h"
 #include "common/base/stop_signals.h"
 #include "common/status/status_server.h"
 #include "tools/dynamoctl/output_text.h"
@@ -29,7 +30,8 @@ Logger LogInto(std::ostream* out) {
           }};
 }
 
-// The first signal asks for a stop, and the second one ends the process.
+// The first signal asks for a stop, and a later one ends the process. The command timeout sends its signal twice at
+// once.
 std::stop_token StopBySignals() {
   const sigset_t signals = HoldStopSignals();
   std::stop_source stop;
@@ -37,7 +39,8 @@ std::stop_token StopBySignals() {
     int signal = 0;
     sigwait(&signals, &signal);
     stop.request_stop();
-    sigwait(&signals, &signal);
+    for (const TimePoint first = SteadyNow(); SteadyNow() < first + std::chrono::milliseconds(200);)
+      sigwait(&signals, &signal);
     std::_Exit(1);
   }).detach();
   return stop.get_token();
@@ -88,7 +91,8 @@ class RunningTrigger final : public StreamConsumer {
 
   std::string WhyNotReady() const {
     const std::string idle = reader_.WhyIdle();
-    const std::string problem = problems_.Lasting(idle.empty() ? kProblemCountsAfter : Duration(0));
+    const bool has_worked = idle.empty() && context_.delivered->value() > 0;
+    const std::string problem = problems_.Lasting(has_worked ? kProblemCountsAfter : Duration(0));
     return problem.empty() ? idle : problem;
   }
 

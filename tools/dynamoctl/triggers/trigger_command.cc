@@ -273,7 +273,7 @@ void AddBatchOptions(CLI::App* command, TriggerArguments* arguments) {
   command
       ->add_option("--maximum-record-age-in-seconds", retries.record_age_seconds_max,
                    "Age from which records are stored as failed; -1: no limit")
-      ->check(CLI::Range(-1, 604'800))
+      ->check(CLI::Range(60, 604'800) | CLI::IsMember({RetryRules::kNoLimit}))
       ->capture_default_str();
   command->add_flag("--bisect-batch-on-function-error", retries.bisects,
                     "Halve a batch that fails, down to one record");

@@ -160,11 +160,9 @@ TEST(Exports, GoOnWhileTheCatalogChangesItsLeader) {
   const std::string first_file = started.folder() + "/_started";
   ASSERT_TRUE(cluster.RunUntil([&] { return files.erase(first_file) == 1; }, 1min));
   for (size_t node = 0; node < cluster.size(); ++node) {
-    for (size_t other = 0; other < cluster.size(); ++other) {
-      if (other != node) cluster.CutLink(node, other);
-    }
+    cluster.node(node).Pause();
     cluster.RunFor(6s);
-    cluster.network().HealAll();
+    cluster.node(node).Resume();
     cluster.RunFor(6s);
   }
   ASSERT_FALSE(files.contains(started.summary_file()));

@@ -80,6 +80,7 @@ TEST_F(TriggerTest, StatusAndMetricsHaveWhatThePodSays) {
   Change({{"url", "http://other/"}});
   EXPECT_THAT(Reconciled(), HasSubstr("has no current pod yet"));
   EXPECT_EQ(kube::Find(Get("triggers", "mail"), "status.lagSeconds"), nullptr);
+  EXPECT_EQ(kube::IntAt(Get("triggers", "mail"), "status.failedRecords"), 2);
 
   Delete("triggers", "mail");
   Pass("triggers", "mail");
@@ -132,6 +133,18 @@ TEST_F(TriggerTest, SuspendedTriggerAndHibernatedClusterHaveNoPod) {
   Patch("clusters", "demo", {{"spec", {{"hibernated", true}}}});
   EXPECT_THAT(Reconciled(), StartsWith("False Hibernated"));
   EXPECT_EQ(kube::IntAt(Deployment(), "spec.replicas", -1), 0);
+}
+
+TEST_F(TriggerTest, PodOfAnEarlierSpecEndsIfTheDeploymentCannotFollow) {
+  Reconciled();
+  fate = [](const http::Request& request) {
+    return request.method == "PATCH" && request.target.contains("/deployments/") ? Fate::kFails : Fate::kAnswered;
+  };
+  EXPECT_FALSE(Pass("triggers", "mail"));
+  EXPECT_EQ(api.List(kDeployments).size(), 1);
+  Change({{"suspend", true}});
+  EXPECT_THAT(Reconciled(), StartsWith("False ObjectRefused"));
+  EXPECT_TRUE(api.List(kDeployments).empty());
 }
 
 TEST_F(TriggerTest, ForeignDeploymentStaysAsItIs) {
