@@ -159,6 +159,8 @@ class Exports(unittest.TestCase):
         self.assertEqual(len(self.imported(f"exports/{self.table}")), 1)
         ttl = self.node.call("DescribeTimeToLive", TableName=f"{self.table}-copy")
         self.assertEqual(ttl["TimeToLiveDescription"]["TimeToLiveStatus"], "DISABLED")
+        into_own_table = self.ctl("import", f"s3://{BUCKET}/exports/{self.table}")
+        self.assertEqual(into_own_table.returncode, 0, into_own_table.stderr)
 
     def test_refusals_name_their_cause(self) -> None:
         self.node.create_table("unprotected", id="S")

@@ -54,11 +54,11 @@ spec:
                 - {rule: "self.format == 'Lambda' || !has(self.functionResponseTypes) || size(self.functionResponseTypes) == 0", message: functionResponseTypes needs the format Lambda}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
-                user: {type: string, minLength: 1, maxLength: 253, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: "Name of the DynamoUser that the trigger logs in as. If not set, it has the login of the cluster's binding Secret."}
                 table: {type: string, minLength: 3, maxLength: 255, pattern: "^[-_.A-Za-z0-9]+$", description: "Name of the table, which needs a stream."}
                 url: {type: string, maxLength: 2048, pattern: "^https?://[!-~]+$", description: "URL that gets the events. A credential belongs in headersSecret."}
-                format: {type: string, enum: [Lambda, CloudEvents], default: Lambda, description: "Lambda posts batches as Lambda's event, and CloudEvents one record at a time."}
                 startingPosition: {type: string, enum: [LATEST, TRIM_HORIZON], description: "Where the first start begins: with the next change, or with the oldest record."}
+                user: {type: string, minLength: 1, maxLength: 253, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: "Name of the DynamoUser that the trigger logs in as. If not set, it has the login of the cluster's binding Secret."}
+                format: {type: string, enum: [Lambda, CloudEvents], default: Lambda, description: "Lambda posts batches as Lambda's event, and CloudEvents one record at a time."}
                 batchSize: {type: integer, format: int32, minimum: 1, maximum: 10000, default: 100, description: Most records in one event.}
                 maximumBatchingWindowInSeconds: {type: integer, format: int32, minimum: 0, maximum: 300, default: 0, description: Time for which a record may wait for a full batch.}
                 parallelizationFactor: {type: integer, format: int32, minimum: 1, maximum: 100, default: 1, description: Requests at a time for each shard.}
@@ -96,7 +96,7 @@ spec:
                   description: "Resources of the container. If not set, it requests 50m of a processor and 256Mi."
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
-                    - {rule: "size(dyn(self)) == (has(self.requests) ? 1 : 0) + (has(self.limits) ? 1 : 0)", message: "a field is unknown or has no value; the fields are requests and limits"}
+                    - {rule: "size(dyn(self)) == 0 + (has(self.requests) ? 1 : 0) + (has(self.limits) ? 1 : 0)", message: "a field is unknown or has no value; the fields are requests and limits"}
                   properties:
                     requests: {type: object, maxProperties: 8, additionalProperties: {x-kubernetes-int-or-string: true, pattern: '^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$'}, description: What the container is guaranteed.}
                     limits: {type: object, maxProperties: 8, additionalProperties: {x-kubernetes-int-or-string: true, pattern: '^([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$'}, description: What the container may use.}

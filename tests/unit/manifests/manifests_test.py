@@ -65,7 +65,7 @@ class ManifestsTest(unittest.TestCase):
         rule = r'^( +)  - \{rule: "size\(dyn\(self\)\) == (\d)(.*?)",.*\n(?:\1.*\n)*?\1properties:\n((?:\1 .*\n)+)'
         found = [each for path in ROOT.glob("charts/dynamo-operator/crd/dynamo*.yaml")
                  for each in re.findall(f"(?={rule})", path.read_text(), re.M)]
-        self.assertEqual(len(found), 14)
+        self.assertEqual(len(found), 19)
         for indent, required, counted, properties in found:
             fields = re.findall(rf"^{indent}  (\w+):", properties, re.M)
             self.assertEqual(re.findall(r"has\(self\.(\w+)\)", counted), fields[int(required):])

@@ -36,7 +36,7 @@ TEST(EventFilter, MatchesAsLambdaDoes) {
 TEST(EventFilter, RefusesWhatItWouldMisread) {
   for (const char* pattern :
        {"", "[]", R"({"eventName": "INSERT"})", R"({"eventName": []})", R"({"eventName": [{"suffix": "T"}]})",
-        R"({"eventname": ["INSERT"]})", R"({"dynamodb": {"Keys": {"a": {"S": [5]}}}})",
+        R"({"eventname": ["INSERT"]})", R"({"eventVersion": [1.1]})", R"({"dynamodb": {"Keys": {"a": {"S": [5]}}}})",
         R"({"dynamodb": {"NewImage": {"a": {"BOOL": ["true"]}}}})"}) {
     EXPECT_FALSE(EventFilter::Parse({pattern})) << pattern;
   }

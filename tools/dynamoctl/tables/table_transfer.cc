@@ -194,7 +194,9 @@ Status CompleteTable(TableClient client, const json::value& source, const json::
                      StringIn(index, "IndexName")));
   }
   const std::string wanted = TtlAttributeOf(source);
-  if (wanted == TtlAttributeOf(target)) return {};
+  if (!like.is_null() && MemberOf(source, "TimeToLiveDescription").is_null() && TtlAttributeOf(target).empty())
+    note("has no TTL, because an export of a point in time names none; UpdateTimeToLive enables one");
+  if (wanted.empty() || wanted == TtlAttributeOf(target)) return {};
   json::object request;
   request["TimeToLiveSpecification"] = {{"Enabled", true}, {"AttributeName", wanted}};
   const Status set = client.Call("UpdateTimeToLive", std::move(request)).map([](const auto&) {});

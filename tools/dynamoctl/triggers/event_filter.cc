@@ -51,11 +51,12 @@ Level LevelOfField(Level level, std::string_view name) {
 Status CheckExactValue(const json::value& value, const std::string& path) {
   if (value.is_structured()) return BadPattern(path, "has a list or an object in place of a value");
   const std::string_view field = std::string_view(path).substr(path.rfind('.') + 1);
-  const bool is_boolean = field == "BOOL" || field == "NULL";
-  if (is_boolean && !value.is_bool()) return BadPattern(path, "needs true or false, without quotes");
-  if (!is_boolean && !value.is_string() && std::ranges::count(kTypesOfAttribute, field) > 0)
-    return BadPattern(path, "needs its values in quotes, as records have them");
-  if (path == "eventName" && (!value.is_string() || std::ranges::count(kNamesOfEvents, value.get_string()) == 0))
+  if (field == "BOOL" || field == "NULL")
+    return value.is_bool() ? Status() : BadPattern(path, "needs true or false, without quotes");
+  if (field == "SizeBytes" || field == "ApproximateCreationDateTime")
+    return value.is_number() ? Status() : BadPattern(path, "needs numbers, without quotes");
+  if (!value.is_string()) return BadPattern(path, "needs its values in quotes, as records have them");
+  if (path == "eventName" && std::ranges::count(kNamesOfEvents, value.get_string()) == 0)
     return BadPattern(path, "is INSERT, MODIFY or REMOVE");
   return {};
 }

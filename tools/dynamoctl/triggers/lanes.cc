@@ -132,24 +132,24 @@ bool ShardLanes::AwaitLease() const {
   return !stop_.stop_requested();
 }
 
-// The lease may run out while the lane waits for its turn.
-std::optional<Verdict> ShardLanes::PostInTurn(const EventBatch& batch, Sender* sender) {
-  if (!context_->turns.Take(stop_)) return std::nullopt;
-  std::optional<Verdict> verdict;
-  if (AwaitLease()) verdict = sender->receiver.Post(batch);
+// The lease may run out, and records may expire, while the lane waits for its turn. So the turn comes first.
+bool ShardLanes::AwaitTurnAndLease() {
+  if (!context_->turns.Take(stop_)) return false;
+  if (AwaitLease()) return true;
   context_->turns.GiveBack();
-  return verdict;
+  return false;
 }
 
 bool ShardLanes::Deliver(EventBatch batch, Lane* lane, Sender* sender) {
   for (BatchDelivery delivery(std::move(batch), rules_.retries); !delivery.done();) {
+    if (!AwaitTurnAndLease()) return false;
     if (const EventBatch expired = delivery.TakeExpired(SystemTime()); !expired.empty()) {
+      context_->turns.GiveBack();
       if (!GiveUp(expired, "it is older than the maximum record age", lane, sender)) return false;
       continue;
     }
-    const std::optional<Verdict> answered = PostInTurn(delivery.next(), sender);
-    if (!answered) return false;
-    const Verdict& verdict = *answered;
+    const Verdict verdict = sender->receiver.Post(delivery.next());
+    context_->turns.GiveBack();
     if (verdict.outcome == Verdict::Outcome::kDelivered) {
       sender->problem.Clear();
     } else {

@@ -76,10 +76,9 @@ class ShardLanes final : public ShardSink {
   void Run(Lane* lane);
   // Empty: after a stop.
   EventBatch AwaitBatch(Lane* lane);
-  // nullopt: after a stop.
-  std::optional<Verdict> PostInTurn(const EventBatch& batch, Sender* sender);
-  // These three return false after a stop.
+  // These four return false after a stop.
   bool Deliver(EventBatch batch, Lane* lane, Sender* sender);
+  bool AwaitTurnAndLease();
   bool AwaitLease() const;
   bool GiveUp(const EventBatch& records, const std::string& reason, Lane* lane, Sender* sender);
   void Finish(const EventBatch& records, Lane* lane);
