@@ -31,7 +31,7 @@ void ReadItemRequest(json::value request, std::span<const ShapeMember> members, 
   const Result<table::Item> item = ReadItem(Parameter(request)[item_name]);
   if (!Passes(item)) return;
   std::string text;
-  WriteItem(*item, &text);
+  table::WriteItemJson(*item, &text);
   DYNAMO_CHECK(ReadItem(json::parse(text)) == item);
   Passes(CheckItem(orders.schema(), *item));
   DYNAMO_CHECK(Passes(PlaceOfStartKey(orders, nullptr, *item)) == Passes(CheckKey(orders.schema(), *item)));
