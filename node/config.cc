@@ -15,6 +15,7 @@
 #include "common/users/secrets_folder.h"
 #include "node/adapter/host/kubernetes_seeds.h"
 #include "node/config_settings.h"
+#include "node/local_settings.h"
 #include "node/version.h"
 
 namespace dynamo {
@@ -31,6 +32,7 @@ struct CommandLine {
   GivenSettings settings;
   std::string config_file;
   std::string print;
+  bool is_local = false;
 };
 
 std::string Footer() {
@@ -57,6 +59,15 @@ Result<CommandLine> ParseArguments(std::vector<std::string> arguments) {
   app.set_help_all_flag("--help-all", "Print all settings and exit");
   app.set_version_flag("--version", std::string("dynamo-node ") + kVersion);
   CommandLine line;
+  app.add_flag(
+      kLocalFlag, line.is_local,
+      "Serve tables at port 8000 as a cluster of one, for laptops and tests. Without --data-dir, the data ends "
+      "with the process. The arguments of DynamoDB Local are accepted, too");
+  if (std::ranges::find(arguments, kLocalFlag) != arguments.end()) {
+    Result<GivenSettings> given = TakeArgumentsOfDynamodbLocal(&arguments);
+    if (!given) return Fail(std::move(given.error()));
+    line.settings = *std::move(given);
+  }
   const CLI::Option* config =
       app.add_option("--config", line.config_file,
                      fmt::format("YAML file with settings (environment variable: {})", kConfigVariable))
@@ -96,7 +107,9 @@ Result<CommandLine> ParseArguments(std::vector<std::string> arguments) {
     for (const std::string& value : given) {
       if (Status text = CheckIsNoFlag("--" + name, value); !text) return Fail(text.error());
     }
-    if (!given.empty()) line.settings[name] = {std::move(given), "--" + name};
+    if (given.empty()) continue;
+    const auto [entry, is_new] = line.settings.try_emplace(name, Given{std::move(given), "--" + name});
+    if (!is_new) return Fail(Errc::kInvalidArgument, fmt::format("--{} repeats {}", name, entry->second.where));
   }
   return line;
 }
@@ -303,7 +316,7 @@ Status CheckIsSecured(const NodeConfig& config) {
   if (config.insecure || asio::ip::make_address(config.listen_address).is_loopback()) return {};
   const TlsMode peers = config.tls_peer.mode;
   std::vector<std::string_view> open;
-  if (peers == TlsMode::kOff || (peers == TlsMode::kOptional && !config.closing))
+  if (!config.local && (peers == TlsMode::kOff || (peers == TlsMode::kOptional && !config.closing)))
     open.emplace_back("peers need no certificate (tls-peer)");
   if (config.auth_users_file.empty()) open.emplace_back("clients need no login (auth-users-file)");
   if (config.auth_optional && !config.closing) open.emplace_back("clients need no login (auth-optional)");
@@ -373,7 +386,9 @@ Status CheckExportUrls(const std::vector<std::string>& urls) {
 
 // Checks settings against each other, and fills in defaults that depend on other settings.
 Status Complete(NodeConfig& config) {
-  if (config.data_dir.empty()) return Fail(Errc::kInvalidArgument, "data-dir is required: --data-dir DIRECTORY");
+  if (config.data_dir.empty() && !config.local)
+    return Fail(Errc::kInvalidArgument,
+                "data-dir is required: --data-dir DIRECTORY; for tables on a laptop, use --local");
   if (Status addresses = CheckAddresses(config); !addresses) return addresses;
   if (Status ports = CheckPorts(config); !ports) return ports;
   if (Status tls = CheckTls(config); !tls) return tls;
@@ -412,6 +427,8 @@ Result<LoadedConfig> LoadConfig(const Invocation& invocation) {
   if (Status assigned = AssignAll(given, invocation, loaded.config); !assigned) return Fail(assigned.error());
   given.insert(file->begin(), file->end());
   if (Status assigned = AssignSecrets(given, loaded.config); !assigned) return Fail(assigned.error());
+  if (Status assigned = line->is_local ? AssignLocalDefaults(given, loaded.config) : Status(); !assigned)
+    return Fail(assigned.error());
   if (Status complete = Complete(loaded.config); !complete) return Fail(std::move(complete.error()));
   return loaded;
 }

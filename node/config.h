@@ -24,18 +24,27 @@ struct TlsConfig {
   std::string directory;  // Holds tls.crt, tls.key and ca.crt.
 };
 
+inline constexpr char kLoopbackAddress[] = "127.0.0.1";
+
+// Of a node that is a cluster by itself. Only its DynamoDB port listens on the listen address.
+struct LocalConfig {
+  bool admin_port_was_given = false;  // Otherwise the node takes a free port if the usual one is in use.
+  bool is_temporary = false;          // The data ends with the process.
+};
+
 struct NodeConfig {
-  std::string data_dir;
-  std::string name;  // Default: dynamo@<advertise address>.
+  std::optional<LocalConfig> local;
+  std::string data_dir;  // With `local`, the folder that holds the LocalFolder; empty: a temporary one.
+  std::string name;      // Default: dynamo@<advertise address>.
   std::string zone;
   uint32_t capacity = 1;
 
-  std::string listen_address = "127.0.0.1";
+  std::string listen_address = kLoopbackAddress;
   std::string advertise_address;  // Default: the listen address.
   uint16_t http_port = 8098;
   uint16_t pb_port = 8087;
   uint16_t redis_port = 0;     // 0: no Redis API.
-  uint16_t dynamodb_port = 0;  // 0: no DynamoDB API.
+  uint16_t dynamodb_port = 0;  // 0: no DynamoDB API; with `local`, any free port.
   // Off by default: some libraries become cluster clients if CLUSTER answers, and then reject keys of several slots.
   bool redis_cluster = false;
   std::string redis_cluster_host;  // Default: the advertise address.

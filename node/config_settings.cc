@@ -32,7 +32,8 @@ Setting Advanced(std::string name, Get get, std::string help, uint64_t least = 0
 std::vector<Setting> NodeSettings() {
   return {
       Common("data-dir", DYNAMO_FIELD(data_dir),
-             "Directory that holds the identity and the data of the node. Required; created if it does not exist"),
+             "Directory that holds the identity and the data of the node. Required without --local; created if it does "
+             "not exist"),
       Common("name", DYNAMO_FIELD(name),
              "Name of the node in logs and reports; default: dynamo@ADVERTISE-ADDRESS. Read only when the node joins a "
              "cluster"),
@@ -69,7 +70,8 @@ std::vector<Setting> NetworkSettings() {
       Advanced(
           "redis-cluster-host", DYNAMO_FIELD(redis_cluster_host),
           "Host name or IP address at which Redis Cluster clients reach this node; default: the advertise address"),
-      Common("dynamodb-port", DYNAMO_FIELD(dynamodb_port), "Port for DynamoDB clients, usually 8000; 0: disabled"),
+      Common("dynamodb-port", DYNAMO_FIELD(dynamodb_port),
+             "Port for DynamoDB clients, usually 8000; 0: disabled or, with --local, any free port"),
       Common("peer-port", DYNAMO_FIELD(peer_port), "Port for requests from other nodes; 0: any free port"),
       Common("site-port", DYNAMO_FIELD(site_port),
              "Port for requests from other sites; open only with tls-site-folder"),

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/net.h"
 #include "common/base/small_file.h"
 #include "common/base/stop_signals.h"
 #include "node/adapter/host/allocator.h"
@@ -21,6 +22,7 @@
 #include "node/adapter/host/stderr_log.h"
 #include "node/config.h"
 #include "node/descriptors.h"
+#include "node/local_folder.h"
 #include "node/node.h"
 
 namespace {
@@ -77,6 +79,32 @@ Status RunNode(const NodeConfig& config, const Logger& log, const sigset_t& stop
   }
 }
 
+// Tests read the first line for the port, and as the sign that the node is ready.
+void PrintAddresses(const NodeConfig& config, const Node::Ports& ports, const LocalFolder& folder) {
+  const std::string data = folder.is_temporary() ? "ends with this process" : "is in " + folder.path().string();
+  fmt::print("Tables at {}://{}\n", config.tls_client.mode == TlsMode::kRequired ? "https" : "http",
+             ToString(HostPort{config.listen_address, ports.dynamodb}));
+  fmt::print("Console at http://{}/console\n", ToString(HostPort{kLoopbackAddress, ports.admin}));
+  fmt::print("All keys and regions share the tables. The data {}.\n", data);
+  std::fflush(stdout);
+}
+
+// Returns when a signal has stopped the node. No other node could take its clients, so it is not drained.
+Status RunLocalNode(NodeConfig config, const Logger& log, const sigset_t& stop) {
+  const auto folder =
+      config.data_dir.empty() ? LocalFolder::MakeTemporary() : LocalFolder::OpenIn(config.data_dir, log);
+  if (!folder) return Fail(folder.error());
+  config.data_dir = (*folder)->data();
+  config.backups.local_folder = (*folder)->backups();
+  config.local->is_temporary = (*folder)->is_temporary();
+  const auto node = Node::Start(config, log);
+  if (!node) return Fail(node.error());
+  PrintAddresses(config, (*node)->ports(), **folder);
+  int signal = 0;
+  sigwait(&stop, &signal);
+  return {};
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -108,7 +136,9 @@ int main(int argc, char** argv) {
   }
   if (loaded->config.redis_cluster && loaded->config.redis_port == 0)
     log.Warn("setting_unused setting=redis-cluster doing=\"ignored; set redis-port as well\"");
-  if (const Status ran = RunNode(loaded->config, log, stop, awaited); !ran) return Refuse(ran.error());
+  const Status ran =
+      loaded->config.local ? RunLocalNode(loaded->config, log, stop) : RunNode(loaded->config, log, stop, awaited);
+  if (!ran) return Refuse(ran.error());
 #ifdef DYNAMO_REPORTS_AT_EXIT
   return 0;  // Exit handlers check for leaks, or write a profile.
 #endif

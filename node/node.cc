@@ -39,6 +39,7 @@ StoreSettings StoreSettingsOf(const NodeConfig& config, const Sizing& sizing, co
   settings.headroom = headroom;
   settings.value_bytes_max = sizing.service.object_bytes_max;
   settings.syncer.interval = config.sync_interval;
+  settings.is_temporary = config.local && config.local->is_temporary;
   settings.cores = static_cast<int>(UsableCores());
   settings.reader_threads = ReaderThreads(sizing.budget_bytes, UsableCores());
   return settings;
@@ -70,6 +71,7 @@ ApiEnv ApiEnvOf(const NodeConfig& config, const Sizing& sizing, RequestHandler* 
   env.allowed_hosts = config.allowed_hosts;
   env.dynamodb_origins = config.dynamodb_allowed_origins;
   env.volumes_encrypted = config.volumes_encrypted;
+  if (config.local) env.log_url_on_demand = kLocalBackupsUrl;
   return env;
 }
 
@@ -80,8 +82,30 @@ Seeds::Ask AskKubernetes(const NodeConfig& config) {
   return [seeds] { return seeds.LookUp(); };
 }
 
-Async<> StartInto(NodeService* service, std::shared_ptr<std::promise<Status>> outcome) {
-  outcome->set_value(co_await service->Start());
+Async<> RunInto(Async<Status> work, std::shared_ptr<std::promise<Status>> outcome) {
+  outcome->set_value(co_await std::move(work));
+}
+
+// Does what an earlier start has left undone.
+Async<Status> CreateClusterOfOne(NodeService* service, Scope* scope, std::string peer_address) {
+  AdminHandler& admin = service->admin();
+  if (admin.CurrentTopology() == nullptr) {
+    CreateCluster alone;
+    alone.partitions = kPartitionsMin;
+    alone.n_val = 1;
+    alone.members = {{.peer_address = std::move(peer_address), .zone = {}}};
+    if (auto created = co_await admin.Create(std::move(alone)); !created) co_return Fail(std::move(created.error()));
+  }
+  Event serves(*scope);
+  service->OnStartEnded([&serves] { serves.Set(); });
+  co_await serves.Wait();
+  if (admin.CurrentTopology()->FindType(kTablesType) != nullptr) co_return Status{};
+  CreateBucketType tables = CreationOfTablesType();
+  tables.type.n_val = 1;
+  TopologyChange change;
+  change.operation_id = "create-tables";
+  change.what = std::move(tables);
+  co_return (co_await admin.Change(std::move(change))).map([](uint64_t) {});
 }
 
 bool MostMembersAreUp(const ClusterView& view) {
@@ -115,7 +139,7 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log, std::fu
   std::unique_ptr<Node> node(new Node(std::move(config), std::move(log)));
   if (Status opened = node->OpenSecurity(); !opened) return Fail(std::move(opened.error()));
   if (Status listening = node->Listen(); !listening) return Fail(std::move(listening.error()));
-  if (node->security_->auth()->IsOpen() && node->security_->users() == nullptr) {
+  if (!node->config_.local && node->security_->auth()->IsOpen() && node->security_->users() == nullptr) {
     node->log_.Warn("admin_unguarded doing=\"any client that reaches {} can administer the cluster; see secrets\"",
                     ToString(HostPort{node->config_.advertise_address, node->ports().admin}));
   }
@@ -127,6 +151,8 @@ Result<std::unique_ptr<Node>> Node::Start(NodeConfig config, Logger log, std::fu
   node->service_->OnRestartWanted(std::move(restart));
   if (Status started = node->StartService(); !started) return Fail(std::move(started.error()));
   node->AcceptPeers();
+  if (Status created = node->config_.local ? node->BecomeLocalCluster() : Status(); !created)
+    return Fail(std::move(created.error()));
   node->AwaitMembers();
   node->AwaitShards();
   node->AcceptClients();
@@ -182,31 +208,38 @@ Node::~Node() {
   TakeApart();
 }
 
+Status Node::ListenAt(std::string_view name, uint16_t port, std::unique_ptr<Listener>* listener) {
+  const std::string address = config_.local && name != "dynamodb" ? kLoopbackAddress : config_.listen_address;
+  auto opened = Listener::Open(shards_.front()->loop().executor(), address, port, log_);
+  if (!opened) return Fail(opened.error().code, fmt::format("{}-port: {}", name, opened.error().message));
+  *listener = std::move(*opened);
+  return {};
+}
+
 Status Node::Listen() {
-  const auto open = [this](std::string_view name, uint16_t port, std::unique_ptr<Listener>* listener) -> Status {
-    auto opened = Listener::Open(shards_.front()->loop().executor(), config_.listen_address, port, log_);
-    if (!opened) return Fail(opened.error().code, fmt::format("{}-port: {}", name, opened.error().message));
-    *listener = std::move(*opened);
-    return {};
-  };
   for (size_t i = 0; i < ClientProtocols().size(); ++i) {
     const ClientProtocol& protocol = ClientProtocols()[i];
-    if (protocol.off_at_port_zero && config_.*protocol.port == 0) continue;
-    if (Status opened = open(protocol.name, config_.*protocol.port, &client_listeners_[i]); !opened) return opened;
+    const bool is_needed = config_.local && protocol.name == "dynamodb";
+    if (protocol.off_at_port_zero && config_.*protocol.port == 0 && !is_needed) continue;
+    if (Status opened = ListenAt(protocol.name, config_.*protocol.port, &client_listeners_[i]); !opened) return opened;
   }
-  if (Status opened = security_->site() != nullptr ? open("site", config_.site_port, &site_listener_) : Status();
+  if (Status opened = security_->site() != nullptr ? ListenAt("site", config_.site_port, &site_listener_) : Status();
       !opened)
     return opened;
-  const Status opened = open("peer", config_.peer_port, &peer_listener_);
-  return opened ? open("admin", config_.admin_port, &admin_listener_) : opened;
+  if (Status opened = ListenAt("peer", config_.peer_port, &peer_listener_); !opened) return opened;
+  const Status opened = ListenAt("admin", config_.admin_port, &admin_listener_);
+  const bool may_take_another = config_.local && !config_.local->admin_port_was_given;
+  return !opened && may_take_another ? ListenAt("admin", 0, &admin_listener_) : opened;
 }
 
 Node::Ports Node::ports() const {
-  const auto of = [this](std::string_view name) {
+  const auto of = [this](std::string_view name) -> uint16_t {
     const auto protocols = ClientProtocols();
-    return client_listeners_.at(std::ranges::find(protocols, name, &ClientProtocol::name) - protocols.begin())->port();
+    const auto open =
+        client_listeners_.find(std::ranges::find(protocols, name, &ClientProtocol::name) - protocols.begin());
+    return open == client_listeners_.end() ? 0 : open->second->port();
   };
-  return {of("http"), of("pb"), peer_listener_->port(), admin_listener_->port()};
+  return {of("http"), of("pb"), peer_listener_->port(), admin_listener_->port(), of("dynamodb")};
 }
 
 Status Node::OpenStore() {
@@ -338,7 +371,7 @@ Status Node::StartService() {
   first.loop().Post([&first, this, outcome] {
     Scope* const scope = &first.scope();
     Clock* const clock = &first.clock();
-    scope->Spawn(StartInto(service_.get(), outcome));
+    scope->Spawn(RunInto(service_->Start(), outcome));
     WatchDescriptors(scope, clock, limiters_.get(), shards_.size(), &metrics_);
     PollMetrics();
     Job::Every(scope, clock, config_.tls_reload_interval, [this] { security_->Reload(); });
@@ -400,6 +433,15 @@ void Node::AcceptPeers() {
     }));
     admin_listener_->Start([this](int descriptor, bool ipv6) { api_servers_.front()->AdoptAdmin(descriptor, ipv6); });
   });
+}
+
+Status Node::BecomeLocalCluster() {
+  auto outcome = std::make_shared<std::promise<Status>>();
+  ShardThread& first = *shards_.front();
+  first.loop().Post([&first, this, outcome] {
+    first.scope().Spawn(RunInto(CreateClusterOfOne(service_.get(), &first.scope(), Self().peer_address), outcome));
+  });
+  return outcome->get_future().get();
 }
 
 // After a restart, a node does not know yet which members are up, and would fail requests for lack
@@ -534,7 +576,7 @@ void Node::TakeApart() {
   service_.reset();
   seeds_.reset();
   // To replay a value from the log takes four times its size, and the next start may have a lower budget.
-  store_->FlushIfLarge(/*wait=*/true);
+  if (!store_->settings().is_temporary) store_->FlushIfLarge(/*wait=*/true);
   log_.Info("node_stopped name={}", config_.name);
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "common/base/log.h"
@@ -55,6 +56,7 @@ class Node {
     uint16_t pb = 0;
     uint16_t peer = 0;
     uint16_t admin = 0;
+    uint16_t dynamodb = 0;  // 0: none.
   };
   Ports ports() const;
 
@@ -64,6 +66,8 @@ class Node {
   Status OpenSecurity();
 
   Status Listen();
+  // `name`: as in the setting NAME-port.
+  Status ListenAt(std::string_view name, uint16_t port, std::unique_ptr<Listener>* listener);
   Status OpenStore();
 
   void MakeService();
@@ -71,6 +75,7 @@ class Node {
   void PollMetrics();
   void SetCachesShrunk(bool shrunk);
   void AcceptPeers();
+  Status BecomeLocalCluster();
   void AwaitMembers();
   void AwaitShards();
   void AcceptClients();

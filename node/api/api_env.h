@@ -59,6 +59,7 @@ struct ApiEnv {
   table::ReplicaHandler* replicas = nullptr;    // Needed for the DynamoDB API.
   std::vector<std::string> allowed_hosts = {};  // See HostCheck.
   ExportHandler* exports = nullptr;             // Needed for the DynamoDB API.
+  std::string log_url_on_demand = {};  // Where the first request for recovery starts the log. Empty: it is refused.
 };
 
 }  // namespace dynamo

@@ -128,7 +128,7 @@ def without_duplicates(pairs: list[tuple[str, object]]) -> dict[str, object]:
 
 def check_file(folder: pathlib.Path) -> str:
     """The image has the copyright file of each package, and the texts of the common licences that these refer to."""
-    (archive,) = folder.glob("dynamo-*.tar")
+    (archive,) = folder.glob("dynamo-[0-9]*.tar")
     with tarfile.open(archive) as image:
         json.load(image.extractfile("index.json"), object_pairs_hook=without_duplicates)
         with tarfile.open(fileobj=image.extractfile(max(image, key=lambda blob: blob.size))) as layer:
@@ -144,7 +144,7 @@ def check_file(folder: pathlib.Path) -> str:
 
 def load_file(folder: pathlib.Path) -> None:
     """A node has the image of the file under the name that the chart of the same folder expects."""
-    (archive,) = folder.glob("dynamo-*.tar")
+    (archive,) = folder.glob("dynamo-[0-9]*.tar")
     run(HERE / "node", "load", "n1", archive)
     name = f"docker.io/library/{archive.stem.replace('-', ':')}"
     if name not in run(HERE / "node", "exec", "n1", "ctr", "--namespace", "k8s.io", "images", "list", "--quiet").splitlines():

@@ -60,7 +60,7 @@ class ThreadBackupStorage final : public BackupStorage {
 
 ThreadBackupStorages::ThreadBackupStorages(Scope* scope, Clock* clock, const BackupStorageSettings& settings,
                                            AwsCredentials::Environment environment, S3Options s3)
-    : scope_(scope), clock_(clock), s3_(std::move(s3)) {
+    : scope_(scope), clock_(clock), local_folder_(settings.local_folder), s3_(std::move(s3)) {
   s3_.SetServer(settings.s3_endpoint, settings.s3_region, environment);
   s3_.encryption = settings.s3_encryption;
   s3_.client.ca_file = settings.s3_ca_file;
@@ -68,9 +68,14 @@ ThreadBackupStorages::ThreadBackupStorages(Scope* scope, Clock* clock, const Bac
       std::make_shared<AwsCredentials>(settings.credentials_directory, s3_.region, std::move(environment), s3_.client);
 }
 
+Result<BackupUrl> ThreadBackupStorages::Resolve(std::string_view url) const {
+  if (local_folder_.empty() || !url.starts_with(kLocalBackupsUrl)) return ParseBackupUrl(url);
+  return BackupUrl{.bucket = {}, .path = local_folder_ + std::string(url.substr(kLocalBackupsUrl.size()))};
+}
+
 Result<std::shared_ptr<BackupStorage>> ThreadBackupStorages::OpenOnTerms(const std::string& url,
                                                                          const StorageTerms& terms) {
-  Result<BackupUrl> parsed = ParseBackupUrl(url);
+  Result<BackupUrl> parsed = Resolve(url);
   if (!parsed) return Fail(std::move(parsed.error()));
   if (const auto known = opened_.find({url, terms}); known != opened_.end()) return known->second.storage;
   std::erase_if(opened_, [](const auto& entry) { return entry.second.storage.use_count() == 1; });

@@ -5,8 +5,10 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "common/s3/aws_credentials.h"
+#include "common/s3/backup_url.h"
 #include "common/s3/s3_bucket.h"
 #include "node/adapter/loop/blocking_calls.h"
 #include "node/env/async/scope.h"
@@ -15,12 +17,16 @@
 
 namespace dynamo {
 
+// The folder of a local node. The URL does not name the path, so that the node's folder can be moved and copied.
+inline constexpr std::string_view kLocalBackupsUrl = "local://backups";
+
 struct BackupStorageSettings {
   std::string credentials_directory;  // Empty: none.
   std::string s3_endpoint;            // Empty: AWS_ENDPOINT_URL_S3 of the environment, or that of AWS.
   std::string s3_region;              // Empty: AWS_REGION of the environment, or us-east-1.
   std::string s3_encryption = {};     // See S3Options.
   std::string s3_ca_file = {};        // See AwsClientOptions.
+  std::string local_folder = {};      // What kLocalBackupsUrl stands for. Empty: nothing.
 };
 
 // Used on the shard's thread only. Destroy it after the scope was killed and before the io_context.
@@ -36,8 +42,11 @@ class ThreadBackupStorages final : public BackupStorages {
   static constexpr std::chrono::minutes kCallTimeout{15};
 
  private:
+  Result<BackupUrl> Resolve(std::string_view url) const;
+
   Scope* const scope_;
   Clock* const clock_;
+  const std::string local_folder_;
   S3Options s3_;
   // Shared with calls that are still running when this is destroyed.
   std::shared_ptr<AwsCredentials> credentials_;

@@ -653,7 +653,7 @@ Async<Result<WriteSequence>> RocksdbStorage::Write(WriteOps ops) {
 
 Async<Status> RocksdbStorage::Sync(WriteSequence sequence) {
   DYNAMO_CHECK(sequence <= committed_);
-  if (sequence <= synced_) co_return Status();
+  if (sequence <= synced_ || store_->settings().is_temporary) co_return Status();
   co_await scope_->Suspend([&](Scope::Ticket ticket) { sync_waits_.push_back({ticket, sequence}); }, Phase::kDisk);
   co_return Status();
 }

@@ -31,6 +31,7 @@ namespace dynamo {
 
 struct StoreSettings {
   std::string directory;
+  bool is_temporary = false;  // The store ends with the process, so no write waits for a sync.
   StoreMemory memory;
   SyncerSettings syncer;
   uint64_t file_bytes = 64u << 20;                      // Of the tables that compactions write.

@@ -214,6 +214,8 @@ Async<Result<uint64_t>> NodeAdmin::Change(TopologyChange change) {
   // Other removed nodes might agree to the change, and the cluster would never learn of it.
   if (Removed()) co_return Fail(shards_->front()->context().WhyNotServing());
   Shard& here = *shards_->front();
+  if (here.context().config->membership.stays_alone && !NewcomersOf(change).empty())
+    co_return Fail(Errc::kUnsupported, "this node runs with --local, so no other node can join it");
   if (here.context().has_topology()) {
     const Status may_join = CheckMayJoin(*here.context().view(), NewcomersOf(change));
     if (!may_join) co_return Fail(may_join.error());

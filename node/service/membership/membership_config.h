@@ -22,7 +22,8 @@ struct MembershipConfig {
   // A volume that goes back by less than this may go unnoticed; see VolumeCheck.
   Duration volume_mark_interval{100'000};
   FailureDetectorConfig failure_detector;
-  HostPort redis_address;  // Of this node, for clients of Redis Cluster. Port 0: none.
+  bool stays_alone = false;  // The node is a cluster of one, which no other node joins.
+  HostPort redis_address;    // Of this node, for clients of Redis Cluster. Port 0: none.
 };
 
 }  // namespace dynamo

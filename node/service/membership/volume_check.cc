@@ -134,7 +134,7 @@ bool VolumeCheck::ProvesLoss(NodeId member, const peer::VolumeMemory& memory) co
 // Every member is a witness, and no request reaches its quorum without another member. So one answer is needed, and the
 // node waits for that of each member that is not known to be down, but not for long.
 bool VolumeCheck::AwaitsWitnesses() const {
-  if (identity_.first_start) return false;
+  if (identity_.first_start || config_.stays_alone) return false;
   const ClusterViewPtr view = membership_->view();
   const TimePoint now = env_.clock->Now();
   std::vector<NodeId> others = view->topology->MemberIds();

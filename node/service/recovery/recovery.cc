@@ -216,6 +216,7 @@ Async<Result<LogStatus>> Recovery::SetLog(LogSettings settings) {
     return changes;
   });
   if (!state) co_return Fail(state.error());
+  if (changes) tables_->catalog()->RefreshSoon();  // The jobs of the log learn of it from there.
   if (changes && stops) shard_->env.log.Info("table_log_stopped");
   if (changes && !stops) shard_->env.log.Info("table_log_started url={} days={}", Quoted(settings.url), settings.days);
   co_return StatusOfLog(*state, TimeOfCuts(*shard_));

@@ -51,10 +51,11 @@ def with_stream(name: str, shards: int, **key_types: str) -> Json:
 
 
 class TableClient:
-    def __init__(self, host: str, sign: Callable[[dict[str, str], bytes], dict[str, str]] = lambda headers, _: headers, timeout: float = 60) -> None:
+    def __init__(self, host: str, sign: Callable[[dict[str, str], bytes], dict[str, str]] = lambda headers, _: headers, timeout: float = 60,
+                 port: int = DYNAMODB_PORT) -> None:  # fmt: skip
         self._sign = sign
         self.last_headers = http.client.HTTPMessage()
-        self._connection = http.client.HTTPConnection(host, DYNAMODB_PORT, timeout=timeout)
+        self._connection = http.client.HTTPConnection(host, port, timeout=timeout)
 
     def send(self, operation: str, request: Json) -> Json:
         """The answer to a refused request has the members "error", which is the type without its prefix, and "message"."""

@@ -13,7 +13,7 @@ namespace dynamo::dynamodb {
 namespace {
 
 // Two rounds of the log, and less than the SDKs wait for an answer.
-constexpr Duration kAwaitLogFor = std::chrono::seconds(25), kReadLogEvery = std::chrono::milliseconds(500);
+constexpr Duration kAwaitLogFor = std::chrono::seconds(25), kReadLogEvery = std::chrono::milliseconds(100);
 constexpr std::string_view kBackupInArn = "/backup/";
 
 tl::unexpected<Error> TableNotFound(std::string_view name, std::string_view advice = "") {
@@ -47,6 +47,30 @@ Status SetRecovery(Parameter given, const LogStatus& log, table::Definition* def
   }
   DisableRecovery(settings);
   return {};
+}
+
+// Returns the log once it has the time.
+Async<Result<LogStatus>> AwaitLog(Request* request, LogStatus log, WallMicros time_us) {
+  Clock& clock = *request->env->clock;
+  for (const TimePoint until = clock.Now() + kAwaitLogFor; LatestTimeOf(log) < time_us;) {
+    if (clock.Now() >= until)
+      co_return Fail(Errc::kUnavailable, "The log of tables has not yet reached the time; see dynamoctl backup log");
+    co_await SleepUntil(*request->env->scope, clock, clock.Now() + kReadLogEvery);
+    Result<LogStatus> next = co_await request->env->recovery->ReadLog();
+    if (next) log = *std::move(next);
+  }
+  co_return log;
+}
+
+// For a request that needs the log. A node that has a place for it starts it, and waits until it is usable.
+Async<Result<LogStatus>> DemandLog(Request* request) {
+  RecoveryHandler& recovery = *request->env->recovery;
+  const std::string& url = request->env->log_url_on_demand;
+  Result<LogStatus> log = co_await recovery.ReadLog();
+  if (url.empty()) co_return log;
+  if (log && log->url.empty()) log = co_await recovery.SetLog({.url = url});
+  if (!log) co_return log;
+  co_return co_await AwaitLog(request, *std::move(log), /*time_us=*/1);
 }
 
 // ---- Backups
@@ -181,19 +205,6 @@ Result<WallMicros> RestoreTimeOf(const Request& request, const table::Definition
                             earliest / 1'000'000, latest / 1'000'000));
 }
 
-// Only the first second of a window can be ahead of the log.
-Async<Status> AwaitLog(Request* request, LogStatus log, WallMicros time_us) {
-  Clock& clock = *request->env->clock;
-  for (const TimePoint until = clock.Now() + kAwaitLogFor; LatestTimeOf(log) < time_us;) {
-    if (clock.Now() >= until)
-      co_return Fail(Errc::kUnavailable, "The log of tables has not yet reached the time; see dynamoctl backup log");
-    co_await SleepUntil(*request->env->scope, clock, clock.Now() + kReadLogEvery);
-    Result<LogStatus> next = co_await request->env->recovery->ReadLog();
-    if (next) log = *std::move(next);
-  }
-  co_return Status{};
-}
-
 Async<Answer> StartTableRestore(Request* request, TableRestore restore) {
   const std::string name = restore.target.name;
   const Result<table::Definition> created = co_await request->env->recovery->StartRestore(std::move(restore));
@@ -219,12 +230,13 @@ Async<Answer> DescribeContinuousBackups(Request* request) {
 Async<Answer> UpdateContinuousBackups(Request* request) {
   const Result<table::TablePtr> table = co_await LoadProtected(request, /*manages=*/true);
   if (!table) co_return Fail(table.error());
-  const Result<LogStatus> log = co_await request->env->recovery->ReadLog();
+  const Parameter given = (*request)["PointInTimeRecoverySpecification"];
+  const bool enables = given["PointInTimeRecoveryEnabled"].flag();
+  Async<Result<LogStatus>> reading = enables ? DemandLog(request) : request->env->recovery->ReadLog();
+  const Result<LogStatus> log = co_await std::move(reading);
   if (!log) co_return Fail(log.error());
   const table::Definition& before = (*table)->definition;
-  const Parameter given = (*request)["PointInTimeRecoverySpecification"];
-  if (!given["PointInTimeRecoveryEnabled"].flag() && !AsksForRecovery(before.schema.id, SettingsOf(before)))
-    co_return ContinuousBackupsJson(before, *log);
+  if (!enables && !AsksForRecovery(before.schema.id, SettingsOf(before))) co_return ContinuousBackupsJson(before, *log);
   if (before.state == table::State::kCreating)
     co_return Refuse("ContinuousBackupsUnavailableException", "Table is being restored: " + before.name);
   if (before.state == table::State::kDeleting) co_return TableNotFound(before.name);
@@ -253,7 +265,8 @@ Async<Answer> RestoreTableToPointInTime(Request* request) {
   if (!time_us) co_return Fail(time_us.error());
   Result<table::Definition> target = RestoredDefinition(request->body, source, *time_us, /*pin=*/"", request->now());
   if (!target) co_return Fail(std::move(target.error()));
-  if (Status logged = co_await AwaitLog(request, *log, *time_us); !logged) co_return Fail(std::move(logged.error()));
+  // Only the first second of a window can be ahead of the log.
+  if (auto logged = co_await AwaitLog(request, *log, *time_us); !logged) co_return Fail(std::move(logged.error()));
   co_return co_await StartTableRestore(request, {*std::move(target), source.schema.id, *time_us});
 }
 
@@ -279,7 +292,7 @@ Async<Answer> CreateBackup(Request* request) {
   if (!table) co_return Fail(table.error());
   if ((*table)->definition.state != table::State::kActive)
     co_return Refuse("TableInUseException", "Table is being created or deleted: " + request->table_name());
-  const Result<LogStatus> log = co_await request->env->recovery->ReadLog();
+  const Result<LogStatus> log = co_await DemandLog(request);
   if (Status current = log.and_then(CheckLog); !current) co_return Fail(std::move(current.error()));
   // The backup keeps these figures for good, and those of DescribeTable may be old or not known yet.
   const Result<table::TableSize> size = co_await request->tables->EstimateSize(*table, request->deadline);

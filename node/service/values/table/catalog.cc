@@ -191,7 +191,13 @@ Async<Result<std::optional<Definition>>> Catalog::Swap(std::string name, SwapDef
       CallOn({layout.CatalogHead(), layout.DefinitionOf(name), layout.Fence(kCatalogPartition)}, swap);
   const consistent::Reply reply = co_await calls_->Run(Until(deadline, std::move(call)));
   if (reply) cache_.erase(name);
+  for (const std::shared_ptr<Event>& swapped : std::exchange(next_swaps_, {})) swapped->Set();
   co_return reply.and_then(Decode<SwapDefinition::Reply>);
+}
+
+std::shared_ptr<Event> Catalog::NextSwap() {
+  std::erase_if(next_swaps_, [](const std::shared_ptr<Event>& event) { return event.use_count() == 1; });
+  return next_swaps_.emplace_back(std::make_shared<Event>(*shard_->env.scope));
 }
 
 Async<> Catalog::RaiseClock() {

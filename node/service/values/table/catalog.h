@@ -28,6 +28,7 @@ class Catalog {
   Async<Result<TablePtr>> Load(std::string name, TimePoint deadline);
   // Fills the cache after each change of the catalog, so that the tables stay usable if the catalog loses its majority.
   void KeepRefreshing() { refreshing_.Wake(kRefreshEvery); }
+  void RefreshSoon() { refreshing_.Hurry(); }
   // Empties the cache after each accepted loss of the catalog's partition, which may have taken definitions with it.
   void ForgetIfLost();
   // Each refresh then also reads the state of the log, so that a cluster without a log sends no message for it.
@@ -41,6 +42,8 @@ class Catalog {
   // By their keys, the oldest first.
   Async<Result<std::map<Bytes, Task>>> Tasks(TimePoint deadline);
   Async<Result<std::optional<Definition>>> Swap(std::string name, SwapDefinition swap, TimePoint deadline);
+  // Is set when this shard has next changed a definition.
+  std::shared_ptr<Event> NextSwap();
   // Precedes the activation of a table that was filled, so that no cut has it as active without its items (rule R4).
   Async<> RaiseClock();
 
@@ -70,6 +73,7 @@ class Catalog {
   LocalShard* shard_;
   std::function<void(const Record&)> on_log_;
   KeyLocks loading_;
+  std::vector<std::shared_ptr<Event>> next_swaps_;
   std::map<std::string, TablePtr> cache_;
   consistent::Version refreshed_ = 0;  // Of the catalog's head.
   TopologyVersion last_loss_;

@@ -331,6 +331,16 @@ Async<Result<Definition>> Tables::Create(Definition definition, TimePoint deadli
   co_return Fail(stored.error());
 }
 
+// The tasks may run on another shard, whose changes only a read shows.
+Async<> Tables::AwaitTasksOf(std::string name, TimePoint deadline) {
+  for (const TimePoint until = std::min(shard_->Now() + kTasksAwaitedFor, deadline); shard_->Now() < until;) {
+    const std::shared_ptr<Event> swapped = parts_->catalog.NextSwap();
+    const Result<TablePtr> now = co_await Load(name, deadline);
+    if (!now || (*now)->definition.settled()) co_return;
+    co_await WaitUntil(*swapped, *shard_->env.clock, shard_->Now() + kLookAtTasksEvery);
+  }
+}
+
 Async<Result<Definition>> Tables::Replace(TablePtr table, Definition next, TimePoint deadline) {
   DrawIds(&next.schema);
   if (CountSplits(next.schema) > CountSplits(table->schema())) {
@@ -339,12 +349,7 @@ Async<Result<Definition>> Tables::Replace(TablePtr table, Definition next, TimeP
   auto stored = co_await parts_->catalog.Swap(next.name, SwapDefinition{table->version, next}, deadline);
   if (!stored) co_return Fail(std::move(stored.error()));
   const bool has_tasks = next.state == State::kDeleting || Encode(next.schema) != Encode(table->schema());
-  for (const TimePoint until = std::min(shard_->Now() + kTasksAwaitedFor, deadline);
-       has_tasks && shard_->Now() < until;) {
-    co_await shard_->env.Sleep(kLookAtTasksEvery);
-    const Result<TablePtr> now = co_await Load(next.name, deadline);
-    if (!now || (*now)->definition.settled()) break;
-  }
+  if (has_tasks) co_await AwaitTasksOf(next.name, deadline);
   co_return stored->value_or(next);
 }
 

@@ -87,6 +87,8 @@ class Tables final : public TableHandler {
   void Review();
   Async<> PayForSweep(size_t bytes);
   Async<Status> CreateType();
+  // Returns when the tasks of the table have ended, or after a short time.
+  Async<> AwaitTasksOf(std::string name, TimePoint deadline);
   // `error`: nullptr if there was none.
   void OnServed(Operation operation, const Error* error, TimePoint began);
 
