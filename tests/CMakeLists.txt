@@ -44,7 +44,8 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   foreach(layer IN ITEMS compat fresh package kubernetes upgrade)
     add_dependencies(test_${layer} dynamo-load)
   endforeach()
-  foreach(test IN ITEMS nine_nodes redis_differential dynamodb_cases usage_cases memory_stored backup_faults closed_ports)
+  foreach(test IN ITEMS nine_nodes redis_differential dynamodb_cases usage_cases memory_stored backup_faults closed_ports
+                        local_node)
     dynamo_script_test(${test} cluster compat/${test}.py)
   endforeach()
   dynamo_script_test(memory_storm cluster compat/memory_storm.py --budget-mib 256 --seconds 60)
@@ -53,6 +54,8 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     dynamo_script_test(memory_storm_${mib}_long chaos compat/memory_storm.py --budget-mib ${mib} --seconds 600 LONG)
   endforeach()
   dynamo_script_test(chaos_triggers chaos chaos/triggers.py --seconds 40 --changes 10000)
+  dynamo_script_test(chaos_moves chaos chaos/moves.py --items 20000 --rate 300 --kills 1)
+  dynamo_script_test(chaos_moves_long chaos chaos/moves.py LONG)
   foreach(test IN ITEMS dynamodb_races redis_memory consistent_conditions)
     dynamo_script_test(${test} races compat/${test}.py)
   endforeach()
@@ -64,7 +67,8 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/settings.py" "${PROJECT_BINARY_DIR}/bin/dynamo-node" --check)
   dynamo_program_test(manual_metrics contract COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/metrics.py" --check)
   foreach(test IN ITEMS redis_import redis_beside_clients redis_cluster dynamodb_model dynamodb_differential dynamodb_import
-                        dynamodb_kinesis dynamodb_recovery dynamodb_replicas dynamodb_exports dynamodb_triggers log_take_over)
+                        dynamodb_kinesis dynamodb_recovery dynamodb_replicas dynamodb_exports dynamodb_triggers dynamodb_moves
+                        log_take_over)
     dynamo_script_test(${test} compat compat/${test}.py)
   endforeach()
   dynamo_script_test(redis_differential_consistent compat compat/redis_differential.py --consistent --commands 4000)

@@ -25,3 +25,5 @@ dynamo_program_test(wide_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/wide.py" "${PROJECT_BINARY_DIR}/bin" --rounds 1 --rows "BatchGetItem|HTTP: read of 100 ")
 dynamo_program_test(changes_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
   COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/changes.py" "${PROJECT_BINARY_DIR}/bin" triggers exports --short)
+dynamo_program_test(arrival_runs bench NEEDS programs PROPERTIES RUN_SERIAL ON
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/arrival.py" "${PROJECT_BINARY_DIR}/bin" start copy --short)

@@ -27,7 +27,7 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SECONDS_EACH = 600
 # These pages start their own nodes. All others tell the reader to run ./quickstart first.
-WITH_OWN_NODES = ("README.md", "docs/installation.md", "docs/security.md", "docs/sites.md")
+WITH_OWN_NODES = ("README.md", "docs/installation.md", "docs/local.md", "docs/security.md", "docs/sites.md")
 # tests/kubernetes runs the commands of these pages.
 ON_KUBERNETES = ("docs/kubernetes.md", "docs/reference/kubernetes.md", "docs/monitoring.md", "docs/production.md")
 BLOCK = re.compile(

@@ -130,6 +130,7 @@ int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostrea
   AddObjectCommands(app, &settings, &chosen);
   AddDataTypeCommands(app, &settings, &chosen);
   AddListingCommands(app, &settings, &chosen);
+  AddCompareCommand(app, &settings, &chosen);
   AddExportCommand(app, &settings, &chosen);
   AddImportCommand(app, &settings, &chosen);
   AddPasswordCommand(app, &settings, &chosen);

@@ -20,7 +20,7 @@ class Option;
 namespace dynamo::ctl {
 
 // Runs one command line. Returns the exit code: 0 success, 1 the command failed, 2 the
-// command line is invalid, 3 a backup has gaps, or `doctor` has a grave finding.
+// command line is invalid, 3 a backup has gaps, `doctor` has a grave finding, or `compare` cannot tell.
 int Run(const std::vector<std::string>& arguments, std::istream& in, std::ostream& out, std::ostream& err);
 
 // Each adds its commands to `app`. Parsing the command line sets `chosen` to the command to run. `settings` and
@@ -31,6 +31,7 @@ void AddBackupCommands(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddObjectCommands(CLI::App& app, const Settings* settings, Chosen* chosen);    // get, put and delete
 void AddDataTypeCommands(CLI::App& app, const Settings* settings, Chosen* chosen);  // counter and set
 void AddListingCommands(CLI::App& app, const Settings* settings, Chosen* chosen);   // keys, buckets and count
+void AddCompareCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen);
 void AddPasswordCommand(CLI::App& app, const Settings* settings, Chosen* chosen);  // hash-password

@@ -43,6 +43,12 @@ constexpr Irreversible kIrreversible[] = {
      [](const CLI::App&, const Settings&) {
        return std::string("A replaced member can never return with its data. Replace it?");
      }},
+    {"compare", nullptr,
+     [](const CLI::App& command, const Settings&) -> std::string {
+       if (command.count("--repair") + command.count("--repair-remote") == 0) return "";
+       return fmt::format("Overwrite or delete each differing item {}?",
+                          command.count("--repair") > 0 ? "in the store" : "at the other server");
+     }},
     {"trigger", nullptr,
      [](const CLI::App& command, const Settings&) {
        return std::string(command.count("--discard-failed") == 0 ? ""

@@ -26,12 +26,14 @@ json::object ItemOf(const Checkpoint& checkpoint) {
   item["stream"] = TextAttribute(checkpoint.stream_arn);
   item["shards"].emplace_object()["M"] = std::move(shards);
   item["gapMicros"] = NumberAttribute(checkpoint.gap_us);
+  if (!checkpoint.note.empty()) item["note"] = TextAttribute(checkpoint.note);
   return item;
 }
 
 Result<Checkpoint> CheckpointIn(const json::value& item, const std::string& table) {
   Checkpoint checkpoint{TextAttributeIn(item, "source"), TextAttributeIn(item, "stream")};
   checkpoint.gap_us = NumberAttributeIn(item, "gapMicros");
+  checkpoint.note = TextAttributeIn(item, "note");
   const json::value& shards = MemberOf(MemberOf(item, "shards"), "M");
   if (!shards.is_object()) return checkpoint;
   for (const json::key_value_pair& shard : shards.get_object()) {
@@ -61,6 +63,19 @@ json::object KeyInStateTable(std::string_view kind, std::string_view id) {
   return {{"kind", TextAttribute(kind)}, {"id", TextAttribute(id)}};
 }
 
+bool IsStateTable(const json::value& description) {
+  return ArrayIn(description, "KeySchema") == KeySchemaOfStateTable();
+}
+
+Result<Checkpoint> PeekAtCheckpoint(TableClient* client) {
+  const Result<json::value> answer = client->Call("GetItem", {{"Key", KeyOfCheckpoint()}, {"ConsistentRead", true}});
+  if (answer) return CheckpointIn(MemberOf(*answer, "Item"), client->table());
+  // A table of that name may have another key.
+  const bool is_absent = answer.error().code == Errc::kNotFound || ExceptionOf(answer.error()) == "ValidationException";
+  if (is_absent) return Checkpoint();
+  return Fail(answer.error());
+}
+
 Status EnsureStateTable(TableClient* client) {
   Result<json::value> described = client->Call("DescribeTable");
   if (!described && described.error().code == Errc::kNotFound) {
@@ -74,7 +89,7 @@ Status EnsureStateTable(TableClient* client) {
   }
   if (!described) return Fail(std::move(described.error()));
   const json::value& table = MemberOf(*described, "Table");
-  if (ArrayIn(table, "KeySchema") != KeySchemaOfStateTable())
+  if (!IsStateTable(table))
     return Fail(Errc::kConflict, fmt::format("table {} exists, and has another key than kind and id", client->table()));
   if (const std::string state = StringIn(table, "TableStatus"); state == "CREATING" || state == "DELETING")
     return Fail(Errc::kConflict, fmt::format("table {} is {}; try again when that has ended", client->table(), state));

@@ -18,6 +18,8 @@ std::string TextAttributeIn(const boost::json::value& item, std::string_view nam
 uint64_t NumberAttributeIn(const boost::json::value& item, std::string_view name);
 // The key of a state table has these two strings.
 boost::json::object KeyInStateTable(std::string_view kind, std::string_view id);
+// `description`: from DescribeTable.
+bool IsStateTable(const boost::json::value& description);
 // Creates it if it is absent. kConflict: a table of that name has another key, or is not active.
 Status EnsureStateTable(TableClient* client);
 
@@ -26,9 +28,13 @@ struct Checkpoint {
   std::string stream_arn;  // Empty: the reader has not begun.
   ShardPositions positions = {};
   WallMicros gap_us = 0;  // When the reader last found that records are missing. 0: never.
+  std::string note = {};  // What the consumer stores with the positions.
 
   friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
 };
+
+// Takes no lease. The checkpoint is empty if there is none, or no state table.
+Result<Checkpoint> PeekAtCheckpoint(TableClient* client);
 
 // Errors as TableClient::SendOnce. Only is_held may be called by other threads.
 class Checkpoints {

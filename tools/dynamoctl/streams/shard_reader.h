@@ -25,7 +25,7 @@ class ShardSink {
   // These two also return after a stop.
   virtual void AwaitRoom() = 0;
   virtual void AwaitFinished() = 0;
-  // In their order. It does not wait.
+  // In their order. While it runs after a long page, no other shard parses one.
   virtual void Add(boost::json::array records) = 0;
   // After a stop: returns once the progress no longer changes.
   virtual void Join() = 0;

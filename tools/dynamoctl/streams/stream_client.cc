@@ -16,6 +16,12 @@ ListedShard ListedShardIn(const json::value& shard) {
           !StringIn(range, "EndingSequenceNumber").empty()};
 }
 
+StreamListing::State StreamStateNamed(std::string_view status) {
+  if (status == "ENABLING") return StreamListing::State::kEnabling;
+  if (status == "DISABLING") return StreamListing::State::kDisabling;
+  return status == "DISABLED" ? StreamListing::State::kDisabled : StreamListing::State::kEnabled;
+}
+
 const char* IteratorTypeOf(const ShardPosition& position) {
   switch (position.kind) {
     case ShardPosition::Kind::kOldest: return "TRIM_HORIZON";
@@ -38,11 +44,14 @@ std::string SequenceOfRecord(const json::value& record) {
   return StringIn(MemberOf(record, "dynamodb"), "SequenceNumber");
 }
 
-WallMicros CreationOfRecord(const json::value& record) {
+WallMicros TimeIn(const json::value& object, std::string_view name) {
   boost::system::error_code counts_as_zero;
-  const auto seconds =
-      MemberOf(MemberOf(record, "dynamodb"), "ApproximateCreationDateTime").to_number<double>(counts_as_zero);
+  const auto seconds = MemberOf(object, name).to_number<double>(counts_as_zero);
   return static_cast<WallMicros>(std::clamp(seconds, 0.0, 1e12)) * 1'000'000;
+}
+
+WallMicros CreationOfRecord(const json::value& record) {
+  return TimeIn(MemberOf(record, "dynamodb"), "ApproximateCreationDateTime");
 }
 
 Result<std::string> StreamClient::EnabledStream() {
@@ -86,7 +95,8 @@ Result<StreamListing> StreamClient::List(const std::string& arn) {
     if (!answer) return Fail(answer.error());
     const json::value& page = MemberOf(*answer, "StreamDescription");
     // Only a stream that was disabled before the first page has no shard that the pages lack.
-    if (!request.contains("ExclusiveStartShardId")) listing.is_disabled = StringIn(page, "StreamStatus") == "DISABLED";
+    if (!request.contains("ExclusiveStartShardId")) listing.state = StreamStateNamed(StringIn(page, "StreamStatus"));
+    listing.created_us = TimeIn(page, "CreationRequestDateTime");
     for (const json::value& key : ArrayIn(page, "KeySchema")) {
       if (StringIn(key, "KeyType") == "HASH") listing.partition_key = StringIn(key, "AttributeName");
     }

@@ -12,10 +12,16 @@ namespace dynamo::ctl {
 inline constexpr std::chrono::seconds kStreamSilenceMax{15};
 
 struct StreamListing {
+  // kEnabling: some changes may still get no record. kDisabled: it gets no further shards.
+  enum class State : uint8_t { kEnabling, kEnabled, kDisabling, kDisabled };
+
   std::string arn;
   std::string partition_key;  // The name of that attribute.
-  bool is_disabled = false;   // It gets no further shards.
+  State state = State::kEnabled;
+  WallMicros created_us = 0;
   std::vector<ListedShard> shards = {};
+
+  bool is_disabled() const { return state == State::kDisabled; }
 };
 
 struct RecordsPage {
@@ -25,6 +31,8 @@ struct RecordsPage {
 
 // Records at or after the position are gone.
 bool IsTrimmed(const Error& error);
+// Of a member in seconds since 1970, rounded down. 0: it is absent.
+WallMicros TimeIn(const boost::json::value& object, std::string_view name);
 // Of a record as GetRecords has it.
 std::string SequenceOfRecord(const boost::json::value& record);
 WallMicros CreationOfRecord(const boost::json::value& record);

@@ -16,7 +16,7 @@ using std::chrono::seconds;
 // AWS allows ten listings a second, and a few reads of each shard, for all readers together.
 constexpr PollPauses kPausesAtANode{milliseconds(20), milliseconds(250)},
     kPausesElsewhere{milliseconds(250), seconds(1)};
-constexpr Duration kListEvery = seconds(10), kListAgainAfter = seconds(1);
+constexpr Duration kListEvery = seconds(10), kListAgainAfter = seconds(1), kListWhileDisablingEvery = milliseconds(200);
 constexpr Duration kTurnOfReader = milliseconds(100), kCheckpointEvery = seconds(1);
 
 }  // namespace
@@ -90,13 +90,24 @@ Status StreamReader::Run(const std::stop_token& stop) {
   return {};
 }
 
+Status StreamReader::ReadToEnd(Checkpoint* checkpoint, const std::stop_token& stop) {
+  goal_ = Goal::kEndOfStream;
+  checkpoint_ = stored_ = *checkpoint;
+  stored_at_ = SteadyNow();
+  const Status read = ReadWhileHolding(stop);
+  StopReaders();
+  *checkpoint = checkpoint_;
+  if (!read || goal_ == Goal::kReached) return read;
+  return Fail(Errc::kConflict, stop.stop_requested() ? "it was stopped" : "another process has taken the lease");
+}
+
 Status StreamReader::ReadWhileHolding(const std::stop_token& stop) {
   if (!checkpoint_.stream_arn.empty() && checkpoint_.source != options_.source) {
     return Fail(Errc::kConflict, fmt::format("the checkpoint is that of the table at {}; choose another name",
                                              checkpoint_.source.empty() ? "the store" : checkpoint_.source));
   }
   list_at_ = {};
-  for (Duration pause{0}; SleepUnlessStopped(pause, stop) && StoreIfDue();) {
+  for (Duration pause{0}; goal_ != Goal::kReached && SleepUnlessStopped(pause, stop) && StoreIfDue();) {
     pause = kTurnOfReader;
     if (!checkpoint_.stream_arn.empty()) {
       if (Status followed = Follow(); !followed) return followed;
@@ -150,7 +161,8 @@ Status StreamReader::Follow() {
   list_at_ = SteadyNow() + kListAgainAfter;
   const Result<StreamListing> listing = client_.List(checkpoint_.stream_arn);
   if (listing) return TakeListing(*listing);
-  if (ExceptionOf(listing.error()) == "ResourceNotFoundException") return TakeNextStream();
+  if (ExceptionOf(listing.error()) == "ResourceNotFoundException")
+    return goal_ == Goal::kAllStreams ? TakeNextStream() : NoteGap("the stream " + checkpoint_.stream_arn + " is gone");
   listing_problem_.Set(listing.error().message);
   return {};
 }
@@ -164,16 +176,23 @@ Status StreamReader::TakeListing(const StreamListing& listing) {
   for (const std::string& shard : FollowListing(listing.shards, &checkpoint_.positions)) {
     if (Status goes_on = NoteGap(shard + " has expired before it was read"); !goes_on) return goes_on;
   }
-  if (listing.is_disabled && HaveAllEnded(checkpoint_.positions)) return TakeNextStream();
+  if (listing.is_disabled() && HaveAllEnded(checkpoint_.positions)) {
+    if (goal_ == Goal::kAllStreams) return TakeNextStream();
+    goal_ = Goal::kReached;
+    return {};
+  }
   listing_problem_.Clear();
   std::set<std::string> parents;
   for (const ListedShard& shard : listing.shards) parents.insert(shard.parent);
   // AWS lists the children of a shard a moment after its end.
   const auto lacks_children = [&](const ListedShard& shard) {
     const bool has_ended = checkpoint_.positions.at(shard.id).kind == ShardPosition::Kind::kEnded;
-    return has_ended && !parents.contains(shard.id) && !listing.is_disabled;
+    return has_ended && !parents.contains(shard.id) && !listing.is_disabled();
   };
   if (std::ranges::none_of(listing.shards, lacks_children)) list_at_ = SteadyNow() + kListEvery;
+  // At a cut-over, the application waits for the end.
+  if (listing.state == StreamListing::State::kDisabling && goal_ == Goal::kEndOfStream)
+    list_at_ = SteadyNow() + kListWhileDisablingEvery;
   StartReaders(listing);
   SetIdle("");
   return {};
@@ -206,9 +225,8 @@ Status StreamReader::TakeNextStream() {
 }
 
 Status StreamReader::NoteGap(const std::string& cause) {
-  if (Status goes_on = consumer_->OnGap(cause); !goes_on) return goes_on;
   gap_us_ = checkpoint_.gap_us = SystemTime();
-  return {};
+  return consumer_->OnGap(cause);
 }
 
 // ---- Shards

@@ -34,6 +34,9 @@ class StreamReader {
 
   // Returns after a stop. Repeats whatever fails, except a refusal of the first start, and the consumer's OnGap.
   Status Run(const std::stop_token& stop);
+  // In place of Run, for a caller that holds the lease and has stored the checkpoint, which follows the reading.
+  // Succeeds once the stream is disabled and all of its records are finished. kConflict: a stop, or the lease is lost.
+  Status ReadToEnd(Checkpoint* checkpoint, const std::stop_token& stop);
 
   // These three are thread-safe.
   // Empty: it reads.
@@ -43,7 +46,9 @@ class StreamReader {
   WallMicros last_gap_us() const { return gap_us_; }
 
  private:
-  // Returns after a stop, or once the lease is lost.
+  enum class Goal : uint8_t { kAllStreams, kEndOfStream, kReached };
+
+  // Returns after a stop, at the goal, or once the lease is lost.
   Status ReadWhileHolding(const std::stop_token& stop);
   // Chooses the stream and the first positions.
   Status Begin();
@@ -68,6 +73,7 @@ class StreamReader {
   StreamClient client_;
   Problems::Slot listing_problem_, checkpoint_problem_;
 
+  Goal goal_ = Goal::kAllStreams;
   Checkpoint checkpoint_, stored_;
   TimePoint stored_at_{}, list_at_{};
   std::set<std::string> not_found_;  // The next listing tells whether these shards have expired.

@@ -1,12 +1,10 @@
 #include "tools/dynamoctl/tables/item_writer.h"
 
 #include <fmt/format.h>
-#include <malloc.h>
 
 #include <boost/json/serialize.hpp>
 
 #include "common/base/hash.h"
-#include "node/core/table/item/number.h"
 #include "tools/dynamoctl/output_text.h"
 
 namespace dynamo::ctl {
@@ -14,107 +12,30 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr size_t kBatchesAtOnce = 16, kItemsOfABatch = 25, kBytesOfABatch = 512u << 10;
-
-size_t MemoryOf(const json::value& value) {
-  size_t bytes = sizeof(value) + (value.is_string() ? value.get_string().size() : 0);
-  if (const json::array* list = value.if_array()) {
-    for (const json::value& element : *list) bytes += MemoryOf(element);
-  } else if (const json::object* object = value.if_object()) {
-    for (const json::key_value_pair& member : *object) bytes += member.key().size() + MemoryOf(member.value());
-  }
-  return bytes;
-}
-
-// Equal items become equal, whatever the order of their sets and the spelling of their numbers.
-json::value Comparable(json::value value, std::string_view name = {}) {
-  if (value.is_string() && (name == "N" || name == "NS")) value = table::ParseNumber(value.get_string()).value_or("");
-  if (json::object* object = value.if_object()) {
-    for (json::key_value_pair& member : *object) member.value() = Comparable(std::move(member.value()), member.key());
-  } else if (json::array* list = value.if_array()) {
-    for (json::value& element : *list) element = Comparable(std::move(element), name);
-    if (std::ranges::all_of(*list, &json::value::is_string))
-      std::ranges::sort(*list, {}, [](const json::value& member) { return std::string_view(member.get_string()); });
-  }
-  return value;
-}
-
-// An answer spells out all zeros of a number, which can make an item too long for a request.
-void ShortenNumbers(json::value* value, std::string_view name = {}) {
-  constexpr size_t kShortBytes = 20;
-  if (json::object* object = value->if_object()) {
-    for (json::key_value_pair& member : *object) ShortenNumbers(&member.value(), member.key());
-  } else if (json::array* list = value->if_array()) {
-    for (json::value& element : *list) ShortenNumbers(&element, name);
-  } else if (value->is_string() && (name == "N" || name == "NS") && value->get_string().size() > kShortBytes) {
-    const std::string text = table::ParseNumber(value->get_string()).map(table::NumberText).value_or("");
-    const size_t point = text.find('.'), first = text.find_first_not_of("-0."), end = text.find_last_not_of('0') + 1;
-    if (first == std::string::npos) return;
-    if (point == std::string::npos) *value = fmt::format("{}e{}", text.substr(0, end), text.size() - end);
-    if (point < first)
-      *value = fmt::format("{}{}e-{}", text.starts_with('-') ? "-" : "", text.substr(first), end - point - 1);
-  }
-}
-
-json::object ObjectWith(std::string_view name, json::value value) {
-  json::object object;
-  object[name] = std::move(value);
-  return object;
-}
-
-// The C library keeps what a thread has freed for that thread alone.
-void ReturnFreeMemory() { malloc_trim(0); }
-
-// Declare it before the answer.
-struct LongAnswerTurn {
-  std::unique_lock<std::mutex> lock;
-  ~LongAnswerTurn() {
-    if (lock) ReturnFreeMemory();
-  }
-};
-
-// `send` takes from `left` what is done. The time for retries begins anew after any progress.
-Status SendUntilEmpty(Retries* retries, const std::vector<ItemChange>& left, const std::function<Status()>& send) {
-  Status done;
-  while (done && !left.empty()) {
-    done = retries->Run([&, before = left.size()] {
-      const Status sent = send();
-      return !sent && IsTransient(sent.error().code) && left.size() < before ? Status() : sent;
-    });
-  }
-  return done;
-}
+constexpr size_t kBatchesAtOnce = 16;
 
 // The API has no code for it.
 bool IsAboutAnIndex(std::string_view refusal) { return refusal.find("IndexName") != std::string_view::npos; }
-
-tl::unexpected<Error> LeftUnprocessed() {
-  return Fail(Errc::kOverloaded, "the node leaves items unprocessed; see dynamoctl status");
-}
 
 }  // namespace
 
 ItemWriter::ItemWriter(const Settings* settings, const TableAddress* target, const json::value& description,
                        bool replaces, Retries* retries, ImportCounts* counts)
     : settings_(settings),
+      key_(description),
       replaces_(replaces),
       retries_(retries),
       counts_(counts),
       progress_(settings->terminal, "items"),
       writes_(
           kBatchesAtOnce, [=] { return TableClient(target, retries); },
-          [this](const BatchOutcome& outcome) { Take(outcome); }) {
-  for (const json::value& attribute : ArrayIn(description, "KeySchema"))
-    key_.push_back(StringIn(attribute, "AttributeName"));
-}
+          [this](const BatchOutcome& outcome) { Take(outcome); }) {}
 
 Status ItemWriter::Add(ItemChange change, double share) {
   if (state_) state_ = CheckKey(change);
   if (!state_) return state_;
   progress_.Step(share);
-  const size_t bytes = MemoryOf(change.item);
-  if (bytes > kBytesOfABatch) ShortenNumbers(&change.item);
-  batch_bytes_ += bytes;
+  batch_bytes_ += PrepareForBatch(&change);
   batch_.push_back(std::move(change));
   if (batch_.size() == kItemsOfABatch || batch_bytes_ >= kBytesOfABatch) Flush();
   return state_;
@@ -123,7 +44,7 @@ Status ItemWriter::Add(ItemChange change, double share) {
 // A source lists the items of one partition key together, so a missing sort key soon shows as a repeated key.
 Status ItemWriter::CheckKey(const ItemChange& change) {
   constexpr size_t kRecentKeysMax = 4096;
-  const json::value key = KeyOf(change.item);
+  const json::value key = key_.Of(change.item);
   const std::string text = json::serialize(key);
   if (!change.key.is_null() && change.key != key)
     return Fail(Errc::kConflict, fmt::format("{}the item has the key {:.4096} in the source, but {:.4096} in the table",
@@ -203,27 +124,20 @@ void ItemWriter::Write(TableClient& client, Batch batch, BatchOutcome* outcome) 
                         : Write(client, Batch(1, change), outcome);
     done = {};
   }
-  if (done) done = SendUntilEmpty(retries_, existing, [&] { return Compare(client, &existing, outcome); });
+  if (done) done = Compare(client, existing, outcome);
   if (!done) outcome->state = Fail(retries_->gave_up().value_or(done.error()));
 }
 
-Status ItemWriter::Replace(TableClient& client, Batch* batch, BatchOutcome* outcome) {
-  json::array writes;
-  for (const ItemChange& change : *batch)
-    writes.push_back(ObjectWith(change.deletes ? "DeleteRequest" : "PutRequest",
-                                ObjectWith(change.deletes ? "Key" : "Item", change.item)));
-  const auto answer = client.SendOnce("BatchWriteItem", ObjectWith("RequestItems", ObjectWith(client.table(), writes)));
-  if (!answer) return Fail(answer.error());
-  const json::array& unprocessed = ArrayIn(MemberOf(*answer, "UnprocessedItems"), client.table());
-  const json::value* write = writes.begin();
-  for (ItemChange& change : std::exchange(*batch, {})) {
-    if (std::ranges::count(unprocessed, *write++) > 0) {
-      batch->push_back(std::move(change));
-    } else {
-      ++(change.deletes ? outcome->counts.deleted : outcome->counts.written);
-    }
-  }
-  return batch->empty() ? Status() : LeftUnprocessed();
+Status ItemWriter::Replace(TableClient& client, Batch* batch, BatchOutcome* outcome) const {
+  const auto count_deletions = [batch] {
+    return static_cast<size_t>(std::ranges::count_if(*batch, &ItemChange::deletes));
+  };
+  const size_t changes = batch->size(), deletions = count_deletions();
+  const Status sent = WriteBatchOnce(&client, key_, batch);
+  const size_t deleted = deletions - count_deletions();
+  outcome->counts.deleted += deleted;
+  outcome->counts.written += changes - batch->size() - deleted;
+  return sent;
 }
 
 Status ItemWriter::Insert(TableClient& client, Batch* batch, Batch* existing, BatchOutcome* outcome) const {
@@ -258,48 +172,35 @@ Status ItemWriter::Insert(TableClient& client, Batch* batch, Batch* existing, Ba
   return all;
 }
 
-Status ItemWriter::Compare(TableClient& client, Batch* existing, BatchOutcome* outcome) const {
-  json::object reads = ObjectWith("ConsistentRead", true);
-  json::array& keys = reads["Keys"].emplace_array();
-  for (const ItemChange& change : *existing) keys.push_back(KeyOf(change.item));
-  LongAnswerTurn turn{{long_answers_, std::defer_lock}};
-  auto answer = client.SendOnce("BatchGetItem",
-                                ObjectWith("RequestItems", ObjectWith(client.table(), std::move(reads))), &turn.lock);
-  if (!answer) return Fail(answer.error());
-  json::value there = json::array();
-  if (!ArrayIn(MemberOf(*answer, "Responses"), client.table()).empty())
-    there = Comparable(std::move(answer->at("Responses").at(client.table())));
-  const json::array& unprocessed = ArrayIn(MemberOf(MemberOf(*answer, "UnprocessedKeys"), client.table()), "Keys");
-  for (ItemChange& change : std::exchange(*existing, {})) {
-    if (std::ranges::count(unprocessed, KeyOf(change.item)) > 0) {
-      existing->push_back(std::move(change));
-    } else if (std::ranges::count(there.get_array(), Comparable(change.item)) > 0) {
+Status ItemWriter::Compare(TableClient& client, const Batch& existing, BatchOutcome* outcome) const {
+  json::array keys;
+  for (const ItemChange& change : existing) keys.push_back(key_.Of(change.item));
+  std::set<Hash128> there;
+  const Status read = ReadBatch(&client, retries_, std::move(keys), &long_answers_,
+                                [&there](const json::value& item) { there.insert(DigestOfItem(item)); });
+  if (!read) return read;
+  for (const ItemChange& change : existing) {
+    if (there.contains(DigestOfItem(change.item))) {
       ++outcome->counts.unchanged;
     } else {
-      outcome->kept_keys.push_back(json::serialize(KeyOf(change.item)));
+      outcome->kept_keys.push_back(json::serialize(key_.Of(change.item)));
     }
   }
-  return existing->empty() ? Status() : LeftUnprocessed();
-}
-
-json::value ItemWriter::KeyOf(const json::value& item) const {
-  json::object key;
-  for (const std::string& name : key_) key[name] = MemberOf(item, name);
-  return key;
+  return {};
 }
 
 // An item that does not fit a global index may have been imported before the index was added.
 void ItemWriter::OnRefused(TableClient& client, const ItemChange& change, std::string_view why,
                            BatchOutcome* outcome) const {
   const std::lock_guard alone(long_answers_);
-  const auto there = client.Call("GetItem", ObjectWith("Key", KeyOf(change.item)));
-  if (there && !change.deletes && Comparable(MemberOf(*there, "Item")) == Comparable(change.item)) {
+  const auto there = client.Call("GetItem", ObjectWith("Key", key_.Of(change.item)));
+  if (there && !change.deletes && DigestOfItem(MemberOf(*there, "Item")) == DigestOfItem(change.item)) {
     ++outcome->counts.unchanged;
   } else if (there && !replaces_ && IsAboutAnIndex(why) && MemberOf(*there, "Item").is_object()) {
-    outcome->kept_keys.push_back(json::serialize(KeyOf(change.item)));
+    outcome->kept_keys.push_back(json::serialize(key_.Of(change.item)));
   } else {
     outcome->failures.push_back(
-        fmt::format("{}item {:.4096}: {}", change.origin, json::serialize(KeyOf(change.item)), why));
+        fmt::format("{}item {:.4096}: {}", change.origin, json::serialize(key_.Of(change.item)), why));
   }
 }
 

@@ -1,17 +1,10 @@
 // Writes items into a table of the store, many batches at once, and counts what becomes of them.
 #pragma once
 
-#include "tools/dynamoctl/tables/table_client.h"
+#include "tools/dynamoctl/tables/item_batches.h"
 #include "tools/dynamoctl/transfer/importer.h"
 
 namespace dynamo::ctl {
-
-struct ItemChange {
-  boost::json::value item;  // Or the key of a deleted item.
-  bool deletes = false;
-  std::string origin = {};      // For messages.
-  boost::json::value key = {};  // As the source names it; null: it does not.
-};
 
 // A change that the table refuses is printed with its key, and counts as failed. Signs that the table has another key
 // than the source end the import.
@@ -28,7 +21,7 @@ class ItemWriter {
   void Report(std::string_view message);
 
  private:
-  using Batch = std::vector<ItemChange>;
+  using Batch = ItemChanges;
   struct BatchOutcome {
     ImportCounts counts;
     std::vector<std::string> failures, kept_keys;
@@ -39,16 +32,15 @@ class ItemWriter {
   Status CheckKey(const ItemChange& change);
   void Flush();
   void Take(const BatchOutcome& outcome);
-  // These run in the threads. Replace, Insert and Compare remove from the batch what is done.
+  // These run in the threads. Replace and Insert remove from the batch what is done.
   void Write(TableClient& client, Batch batch, BatchOutcome* outcome) const;
-  static Status Replace(TableClient& client, Batch* batch, BatchOutcome* outcome);
+  Status Replace(TableClient& client, Batch* batch, BatchOutcome* outcome) const;
   Status Insert(TableClient& client, Batch* batch, Batch* existing, BatchOutcome* outcome) const;
-  Status Compare(TableClient& client, Batch* existing, BatchOutcome* outcome) const;
-  boost::json::value KeyOf(const boost::json::value& item) const;
+  Status Compare(TableClient& client, const Batch& existing, BatchOutcome* outcome) const;
   void OnRefused(TableClient& client, const ItemChange& change, std::string_view why, BatchOutcome* outcome) const;
 
   const Settings* settings_;
-  std::vector<std::string> key_;
+  const TableKey key_;
   bool replaces_;
   Retries* retries_;
   ImportCounts* counts_;

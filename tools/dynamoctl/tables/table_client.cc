@@ -21,14 +21,25 @@ namespace json = boost::json;
 // For a node that does not name its region. No site can have this name, so it means the site that gets the request.
 constexpr char kRegionOfNoSite[] = "no_site";
 
+constexpr std::string_view kStreamsApi = "DynamoDBStreams_20120810";
+
 // The detail of an error.
 struct Refusal {
   std::string exception;
 };
 
-std::string Variable(const char* name, std::string_view otherwise) {
-  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): no other thread runs yet.
-  return std::string(value == nullptr || Trimmed(value).empty() ? otherwise : Trimmed(value));
+std::optional<std::string> VariableIfSet(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): no thread sets one.
+  if (value == nullptr || Trimmed(value).empty()) return std::nullopt;
+  return std::string(Trimmed(value));
+}
+
+std::string Variable(const char* name, const std::string& otherwise) { return VariableIfSet(name).value_or(otherwise); }
+
+// nullptr: the variables have fixed keys, or name no role.
+std::shared_ptr<AwsCredentials> RoleIn(const std::string& region) {
+  auto role = std::make_shared<AwsCredentials>("", region, VariableIfSet);
+  return !VariableIfSet("AWS_ACCESS_KEY_ID") && role->Check() ? role : nullptr;
 }
 
 // AWS's hosts are named dynamodb.REGION.DOMAIN, and its regions end with a digit.
@@ -37,6 +48,10 @@ std::string RegionOf(const std::string& host) {
   if (host.starts_with("dynamodb") && end != std::string::npos && IntegerIn<int>(host.substr(end - 1, 1)))
     return host.substr(begin, end - begin);
   return Variable("AWS_REGION", Variable("AWS_DEFAULT_REGION", "us-east-1"));
+}
+
+tl::unexpected<Error> MalformedTableUrl() {
+  return Fail(Errc::kInvalidArgument, "the URL of a table must have the form dynamodb://HOST[:PORT]/TABLE");
 }
 
 Errc CodeOfException(int status, std::string_view type) {
@@ -124,14 +139,17 @@ Result<json::value> ParseDocument(std::string_view text) {
 Result<TableAddress> AddressOfTable(Url server, admin::Credentials with, std::string table) {
   AwsKeys keys{Variable("AWS_ACCESS_KEY_ID", "none"), Variable("AWS_SECRET_ACCESS_KEY", "none"),
                Variable("AWS_SESSION_TOKEN", "")};
+  std::string region = RegionOf(server.host);
+  std::shared_ptr<AwsCredentials> role = with.user.empty() ? RoleIn(region) : nullptr;
   if (!with.user.empty()) {
     Result<std::string> secret = ReadPassword(with.password_file);
     if (!secret) return Fail(std::move(secret.error()));
     keys = {std::string(Trimmed(with.user)), std::string(Trimmed(*secret)), ""};
     with.user.clear();
   }
-  std::string region = RegionOf(server.host);
-  return TableAddress{std::move(server), std::move(with), std::move(keys), std::move(region), std::move(table)};
+  TableAddress address{std::move(server), std::move(with), std::move(keys), std::move(region), std::move(table)};
+  address.role = std::move(role);
+  return address;
 }
 
 bool IsTableUrl(std::string_view source) {
@@ -140,14 +158,19 @@ bool IsTableUrl(std::string_view source) {
 }
 
 Result<TableAddress> AddressOfSource(const admin::Endpoint& source) {
+  Result<TableAddress> address = AddressOfServer(source);
+  return address && address->table.empty() ? MalformedTableUrl() : address;
+}
+
+Result<TableAddress> AddressOfServer(const admin::Endpoint& source) {
+  if (!IsTableUrl(source.url)) return MalformedTableUrl();
   std::string_view rest = Trimmed(source.url);
   const bool asks_for_tls = SameWord(rest.substr(0, rest.find(':')), "dynamodbs");
   rest.remove_prefix(rest.find("://") + 3);
   if (rest.ends_with('/')) rest.remove_suffix(1);
   const size_t slash = rest.find('/');
-  if (slash == std::string_view::npos || rest.find('@') != std::string_view::npos ||
-      !table::IsValidName(rest.substr(slash + 1)))
-    return Fail(Errc::kInvalidArgument, "the source must have the form dynamodb://HOST[:PORT]/TABLE");
+  const std::string table(slash == std::string_view::npos ? "" : rest.substr(slash + 1));
+  if (rest.contains('@') || (slash != std::string_view::npos && !table::IsValidName(table))) return MalformedTableUrl();
   const Result<HostPort> with_port = ParseHostPort(rest.substr(0, slash));
   const bool has_tls = asks_for_tls || !with_port || with_port->port == 443;
   Result<Url> server = admin::ParseAddress(fmt::format("http{}://{}", has_tls ? "s" : "", rest.substr(0, slash)));
@@ -155,13 +178,13 @@ Result<TableAddress> AddressOfSource(const admin::Endpoint& source) {
   admin::Credentials with = source.with;
   // The authority of the store has not signed AWS's certificates.
   if (!asks_for_tls) with.ca_file.clear();
-  return AddressOfTable(*std::move(server), std::move(with), std::string(rest.substr(slash + 1)));
+  return AddressOfTable(*std::move(server), std::move(with), table);
 }
 
 TableAddress AddressOfStreams(TableAddress table) {
   std::string& host = table.server.host;
   if (host.starts_with("dynamodb.") && host.contains(".amazonaws.com")) host.insert(0, "streams.");
-  table.api = "DynamoDBStreams_20120810";
+  table.api = kStreamsApi;
   return table;
 }
 
@@ -179,6 +202,7 @@ Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std
   Result<TableAddress> address = AddressOfTable(*std::move(server), std::move(with), std::move(table));
   if (!address) return address;
   address->keys.session_token.clear();
+  address->role = nullptr;
   address->key_options = "--user and --password-file";
   // AWS_REGION is meant for the source of an import, and may be the name of another site.
   Result<std::string> region = retries->Run([&] { return RegionOfNode(settings, *address); });
@@ -189,16 +213,22 @@ Result<TableAddress> AddressInStore(const Settings& settings, uint16_t port, std
 
 Result<json::value> TableClient::SendOnce(std::string_view operation, const json::object& request,
                                           std::unique_lock<std::mutex>* if_long) {
+  return SendTextOnce(operation, json::serialize(request), if_long);
+}
+
+Result<json::value> TableClient::SendTextOnce(std::string_view operation, const std::string& request,
+                                              std::unique_lock<std::mutex>* if_long) {
   constexpr size_t kShortAnswerBytes = 512u << 10;
-  const std::string body = json::serialize(request);
+  const Result<AwsKeys> keys = address_->role != nullptr ? address_->role->Get() : address_->keys;
+  if (!keys) return Fail(keys.error());
   AwsRequest plain{"POST",
                    "/",
                    {},
                    {{"host", address_->server.authority()},
                     {"content-type", "application/x-amz-json-1.0"},
                     {"x-amz-target", fmt::format("{}.{}", address_->api, operation)}},
-                   body};
-  http::Request sent = SignForAws("dynamodb", address_->keys, address_->region, std::time(nullptr), std::move(plain));
+                   request};
+  http::Request sent = SignForAws("dynamodb", *keys, address_->region, std::time(nullptr), std::move(plain));
   std::erase_if(sent.headers, [](const auto& header) { return header.first == "host"; });
   const Result<http::Answer> answer = http_.Send(sent);
   if (!answer) return Fail(answer.error());
@@ -219,8 +249,18 @@ Result<json::value> TableClient::SendOnce(std::string_view operation, const json
         "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
         address_->key_options);
   }
-  return Fail({CodeOfException(answer->status, type),
-               fmt::format("{} at {}: {}", operation, address_->server.text(), why), Effect::kUnstated, Refusal{type}});
+  Errc code = CodeOfException(answer->status, type);
+  if (type == "LimitExceededException" && address_->api == kStreamsApi) code = Errc::kOverloaded;
+  if (type.starts_with("ExpiredToken") && address_->role != nullptr) {
+    address_->role->Renew(*keys);
+    code = Errc::kUnavailable;
+  } else if (type.starts_with("ExpiredToken")) {
+    why +=
+        "\n  Repeat the command with new keys. Only those of a role are renewed: see AWS_WEB_IDENTITY_TOKEN_FILE and "
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI.";
+  }
+  return Fail(
+      {code, fmt::format("{} at {}: {}", operation, address_->server.text(), why), Effect::kUnstated, Refusal{type}});
 }
 
 Result<json::value> TableClient::Call(std::string_view operation, json::object request) {
@@ -232,43 +272,53 @@ Result<json::value> TableClient::CallAsGiven(std::string_view operation, const j
   return retries_->Run([&] { return SendOnce(operation, request); });
 }
 
+Result<ScannedPage> ScanSegment(TableClient* client, size_t segment, const json::value& after, double rate) {
+  json::object request{{"ConsistentRead", true}, {"Segment", segment}, {"TotalSegments", kScanSegments}};
+  if (!after.is_null()) request["ExclusiveStartKey"] = after;
+  if (rate > 0) request["Limit"] = static_cast<int>(std::clamp(rate / kScanSegments, 1.0, 1e6));
+  Result<json::value> answer = client->Call("Scan", std::move(request));
+  if (!answer) return Fail(std::move(answer.error()));
+  json::array* const items = answer->get_object()["Items"].if_array();
+  if (items == nullptr)
+    return Fail(Errc::kCorrupt, fmt::format("Scan of {}: the answer has no items", client->table()));
+  const json::value& last = MemberOf(*answer, "LastEvaluatedKey");
+  return ScannedPage{std::move(*items), last == json::object() ? json::value() : last};
+}
+
 Status ScanTable(const TableAddress& address, Retries* retries, double rate,
                  const std::function<Status(json::value)>& take) {
-  constexpr size_t kSegments = 8;
   std::deque<TableClient> clients;
-  std::deque<std::pair<size_t, std::future<Result<json::value>>>> pages;  // With their segments.
-  const auto ask = [&](size_t segment, const json::value& start) {
-    json::object request{{"ConsistentRead", true}, {"Segment", segment}, {"TotalSegments", kSegments}};
-    if (!start.is_null()) request["ExclusiveStartKey"] = start;
-    if (rate > 0) request["Limit"] = static_cast<int>(std::clamp(rate / kSegments, 1.0, 1e6));
-    pages.emplace_back(
-        segment, std::async(std::launch::async, &TableClient::Call, &clients[segment], "Scan", std::move(request)));
+  std::deque<std::pair<size_t, std::future<Result<ScannedPage>>>> pages;  // With their segments.
+  const auto ask = [&](size_t segment, const json::value& after) {
+    pages.emplace_back(segment, std::async(std::launch::async, ScanSegment, &clients[segment], segment, after, rate));
   };
-  for (size_t segment = 0; segment < kSegments; ++segment) {
+  for (size_t segment = 0; segment < kScanSegments; ++segment) {
     clients.emplace_back(&address, retries);
     ask(segment, nullptr);
   }
   for (Pace pace(rate); !pages.empty(); pages.pop_front()) {
-    Result<json::value> page = pages.front().second.get();
+    Result<ScannedPage> page = pages.front().second.get();
     if (!page) return Fail(retries->gave_up().value_or(page.error()));
-    if (!MemberOf(*page, "Items").is_array())
-      return Fail(Errc::kCorrupt, fmt::format("Scan at {}: the answer has no items", address.server.text()));
-    if (const json::value& last = MemberOf(*page, "LastEvaluatedKey"); !last.is_null() && last != json::object())
-      ask(pages.front().first, last);
-    for (json::value& item : page->get_object()["Items"].get_array()) {
-      pace.AwaitTurn();
+    if (!page->last_key.is_null()) ask(pages.front().first, page->last_key);
+    for (json::value& item : page->items) {
+      pace.AwaitTurns();
       if (Status taken = take(std::move(item)); !taken) return taken;
     }
   }
   return {};
 }
 
-void Pace::AwaitTurn() {
+void Pace::AwaitTurns(size_t count) {
   // After a stall, only so much time is made up for.
   constexpr std::chrono::milliseconds kBurst{100};
-  next_ = std::max(next_, std::chrono::steady_clock::now() - kBurst) +
-          std::chrono::ceil<std::chrono::nanoseconds>(interval_);
-  std::this_thread::sleep_until(next_);
+  if (per_second_ == 0) return;
+  const std::chrono::duration<double> taken(static_cast<double>(count) / per_second_);
+  std::unique_lock lock(mutex_);
+  next_ =
+      std::max(next_, std::chrono::steady_clock::now() - kBurst) + std::chrono::ceil<std::chrono::nanoseconds>(taken);
+  const auto turn = next_;
+  lock.unlock();
+  std::this_thread::sleep_until(turn);
 }
 
 }  // namespace dynamo::ctl

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
-#include <boost/json/serialize.hpp>
-#include <map>
 
 #include "common/base/text.h"
 #include "node/core/table/definition.h"
@@ -12,35 +10,12 @@
 #include "tools/dynamoctl/tables/export_folder.h"
 #include "tools/dynamoctl/tables/key_sample.h"
 #include "tools/dynamoctl/tables/position_tag.h"
+#include "tools/dynamoctl/tables/table_definition.h"
 
 namespace dynamo::ctl {
 namespace {
 
 namespace json = boost::json;
-
-// The answers to DescribeTable and DescribeTimeToLive, in one object.
-Result<json::value> DefinitionAt(const TableAddress& address, Retries* retries) {
-  TableClient client(&address, retries);
-  Result<json::value> definition = client.Call("DescribeTable");
-  if (!definition) return definition;
-  if (const std::string state = StringIn(MemberOf(*definition, "Table"), "TableStatus");
-      state == "CREATING" || state == "DELETING")
-    return Fail(Errc::kConflict, fmt::format("table {} at {} is {}; repeat the command when that has ended",
-                                             address.table, address.server.text(), state));
-  Result<json::value> ttl = client.Call("DescribeTimeToLive");
-  if (!ttl) return ttl;
-  definition->get_object()["TimeToLiveDescription"] = MemberOf(*ttl, "TimeToLiveDescription");
-  return definition;
-}
-
-// A Scan or a write goes on in a new table of the same name.
-Status CheckSameTable(const TableAddress& address, Retries* retries, const json::value& definition) {
-  const Result<json::value> now = TableClient(&address, retries).Call("DescribeTable");
-  if (!now) return Fail(now.error());
-  if (MemberOf(MemberOf(*now, "Table"), "TableId") == MemberOf(MemberOf(definition, "Table"), "TableId")) return {};
-  return Fail(Errc::kConflict, fmt::format("table {} at {} was deleted and created again meanwhile; repeat the command",
-                                           address.table, address.server.text()));
-}
 
 Status ScanSameTable(const TableAddress& address, Retries* retries, const json::value& definition, double rate,
                      const std::function<Status(json::value)>& take) {
@@ -48,117 +23,41 @@ Status ScanSameTable(const TableAddress& address, Retries* retries, const json::
   return same || (!scanned && same.error().code != Errc::kConflict) ? scanned : same;
 }
 
-// Under a wrong key, different items of the source are one item of the table.
-Status CheckItemCount(TableClient client, uint64_t wanted) {
+// Stops counting at `enough`.
+Result<uint64_t> CountItems(TableClient client, uint64_t enough) {
   json::object request{{"Select", "COUNT"}, {"ConsistentRead", true}};
   for (uint64_t found = 0;;) {
     const Result<json::value> page = client.Call("Scan", request);
     if (!page) return Fail(page.error());
     boost::system::error_code counts_as_zero;
     found += MemberOf(*page, "Count").to_number<uint64_t>(counts_as_zero);
-    if (found >= wanted) return {};
-    if ((request["ExclusiveStartKey"] = MemberOf(*page, "LastEvaluatedKey")).is_object()) continue;
-    return Fail(Errc::kConflict, fmt::format("table {} has only {} of {} items; unless the others were deleted or have "
-                                             "expired meanwhile, the table has another key than the source",
-                                             client.table(), found, wanted));
+    request["ExclusiveStartKey"] = MemberOf(*page, "LastEvaluatedKey");
+    if (found >= enough || !request["ExclusiveStartKey"].is_object()) return found;
   }
 }
 
-json::object CreationOfIndex(const json::value& index) {
-  json::object chosen;
-  for (const char* name : {"IndexName", "KeySchema", "Projection"}) chosen[name] = MemberOf(index, name);
-  return chosen;
+// Under a wrong key, different items of the source are one item of the table.
+Status CheckItemCount(TableClient client, uint64_t wanted) {
+  const std::string table = client.table();
+  const Result<uint64_t> found = CountItems(std::move(client), wanted);
+  if (!found || *found >= wanted) return found.map([](uint64_t) {});
+  return Fail(Errc::kConflict, fmt::format("table {} has only {} of {} items; unless the others were deleted or have "
+                                           "expired meanwhile, the table has another key than the source",
+                                           table, *found, wanted));
 }
 
-bool HasSame(const json::array& list, const json::value& wanted, std::string_view member) {
-  return std::ranges::any_of(
-      list, [&](const json::value& each) { return MemberOf(each, member) == MemberOf(wanted, member); });
-}
-
-// Without global indexes, which refuse the items that are older than they are and do not fit their keys.
-json::object CreationOf(const json::value& table) {
-  json::array keys = ArrayIn(table, "KeySchema"), indexes, attributes;
-  json::object request{{"KeySchema", keys}, {"BillingMode", "PAY_PER_REQUEST"}};
-  for (const json::value& index : ArrayIn(table, "LocalSecondaryIndexes")) {
-    indexes.push_back(CreationOfIndex(index));
-    for (const json::value& key : ArrayIn(index, "KeySchema")) keys.push_back(key);
-  }
-  for (const json::value& defined : ArrayIn(table, "AttributeDefinitions")) {
-    if (HasSame(keys, defined, "AttributeName")) attributes.push_back(defined);
-  }
-  request["AttributeDefinitions"] = std::move(attributes);
-  if (!indexes.empty()) request["LocalSecondaryIndexes"] = std::move(indexes);
-  return request;
-}
-
-// "customer (S), placed (N)"
-std::string KeyTextOf(const json::value& table) {
-  std::map<std::string, std::string> types;
-  for (const json::value& defined : ArrayIn(table, "AttributeDefinitions"))
-    types[StringIn(defined, "AttributeName")] = StringIn(defined, "AttributeType");
-  std::string text;
-  for (const json::value& key : ArrayIn(table, "KeySchema"))
-    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", StringIn(key, "AttributeName"),
-                        types[StringIn(key, "AttributeName")]);
-  return text;
-}
-
-// Empty: items do not expire.
-std::string TtlAttributeOf(const json::value& definition) {
-  const json::value& ttl = MemberOf(definition, "TimeToLiveDescription");
-  return StringIn(ttl, "TimeToLiveStatus").starts_with("ENABL") ? StringIn(ttl, "AttributeName") : "";
-}
-
-// kConflict: the two definitions contradict each other in a key, an index or the TTL.
-Status CheckFits(const json::value& source, const json::value& target) {
-  const json::value &like = MemberOf(source, "Table"), &table = MemberOf(target, "Table");
-  if (like.is_null()) return {};
-  if (KeyTextOf(like) != KeyTextOf(table))
-    return Fail(Errc::kConflict, fmt::format("table {} has the key {}, but the source has the key {}",
-                                             StringIn(table, "TableName"), KeyTextOf(table), KeyTextOf(like)));
-  const bool names_ttl = !MemberOf(source, "TimeToLiveDescription").is_null();
-  if (const std::string ttl = TtlAttributeOf(target); names_ttl && !ttl.empty() && ttl != TtlAttributeOf(source))
-    return Fail(Errc::kConflict,
-                fmt::format("the table's TTL on {} would delete items that the source keeps; disable it first", ttl));
-  for (const json::value& defined : ArrayIn(table, "AttributeDefinitions")) {
-    const json::array& wanted = ArrayIn(like, "AttributeDefinitions");
-    if (HasSame(wanted, defined, "AttributeName") && std::ranges::count(wanted, defined) == 0)
-      return Fail(Errc::kConflict, fmt::format("the index key {} has another type than in the source",
-                                               StringIn(defined, "AttributeName")));
-  }
-  const auto comparable = [](const json::value& index) {
-    const json::value& projection = MemberOf(index, "Projection");
-    std::set<std::string> included;
-    for (const json::value& name : ArrayIn(projection, "NonKeyAttributes")) included.insert(json::serialize(name));
-    return std::tuple(ArrayIn(index, "KeySchema"), StringIn(projection, "ProjectionType"), included);
-  };
-  for (const char* kind : {"LocalSecondaryIndexes", "GlobalSecondaryIndexes"}) {
-    for (const json::value& index : ArrayIn(table, kind)) {
-      const std::string name = StringIn(index, "IndexName");
-      const auto differs = [&](const json::value& other) {
-        return StringIn(other, "IndexName") == name && comparable(other) != comparable(index);
-      };
-      if (std::ranges::any_of(ArrayIn(like, kind), differs))
-        return Fail(Errc::kConflict,
-                    fmt::format("the index {} has another key or projection than in the source", name));
-    }
-  }
+// An import deletes nothing.
+Status WarnOfSurplus(TableClient client, const ImportCounts& counts, std::ostream& notes) {
+  const std::string table = client.table();
+  const uint64_t of_source = counts.written + counts.unchanged + counts.kept + counts.failed;
+  const Result<uint64_t> found = CountItems(std::move(client), UINT64_MAX);
+  if (!found) return Fail(found.error());
+  if (*found <= of_source) return {};
+  PrintMessage(notes,
+               fmt::format("warning: table {} has {}, {} more than the source; dynamoctl compare names them, and "
+                           "deletes them with --repair",
+                           table, CountText(*found, "item"), *found - of_source));
   return {};
-}
-
-// Returns the definition in the store. `like`: the source's table; null: unknown.
-Result<json::value> FindOrCreate(const TableAddress& target, Retries* retries, const json::value& like) {
-  Result<json::value> there = DefinitionAt(target, retries);
-  if (!there && there.error().code == Errc::kNotFound) {
-    if (like.is_null())
-      return Fail(
-          Errc::kNotFound,
-          fmt::format("there is no table {}; create it first, because the export does not name its key", target.table));
-    Result<json::value> created = TableClient(&target, retries).Call("CreateTable", CreationOf(like));
-    there = DefinitionAt(target, retries);
-    if (!there && !created) return created;
-  }
-  return there;
 }
 
 // Adds the global indexes and the TTL of the source, and says what else the table lacks. Both are definitions.
@@ -167,40 +66,14 @@ Status CompleteTable(TableClient client, const json::value& source, const json::
   const auto note = [&](const std::string& text) {
     PrintMessage(notes, fmt::format("table {} {}", client.table(), text));
   };
-  if (MemberOf(MemberOf(like, "StreamSpecification"), "StreamEnabled") == true &&
-      MemberOf(table, "StreamSpecification").is_null())
+  if (!StreamViewOf(source).empty() && MemberOf(table, "StreamSpecification").is_null())
     note("lacks the source's stream; enable it with UpdateTable before you switch over");
-  if (MemberOf(like, "DeletionProtectionEnabled") == true && MemberOf(table, "DeletionProtectionEnabled") != true)
-    note("lacks the source's deletion protection; enable it with UpdateTable");
-  for (const json::value& index : ArrayIn(like, "LocalSecondaryIndexes")) {
-    if (!HasSame(ArrayIn(table, "LocalSecondaryIndexes"), index, "IndexName"))
-      note("lacks the source's local index " + StringIn(index, "IndexName"));
-  }
-  for (const json::value& index : ArrayIn(like, "GlobalSecondaryIndexes")) {
-    if (HasSame(ArrayIn(table, "GlobalSecondaryIndexes"), index, "IndexName") ||
-        StringIn(index, "IndexStatus") == "DELETING")
-      continue;
-    json::object request;
-    request["AttributeDefinitions"] = ArrayIn(like, "AttributeDefinitions");
-    request["GlobalSecondaryIndexUpdates"].emplace_array().emplace_back(nullptr).emplace_object()["Create"] =
-        CreationOfIndex(index);
-    if (auto added = client.Call("UpdateTable", std::move(request)); !added) {
-      // The answer to an earlier attempt may have been lost.
-      const json::value now = client.Call("DescribeTable").value_or(nullptr);
-      if (!HasSame(ArrayIn(MemberOf(now, "Table"), "GlobalSecondaryIndexes"), index, "IndexName"))
-        return Fail(std::move(added.error()));
-    }
-    note(fmt::format("builds its global index {}; dynamoctl table describe shows when that is ACTIVE",
-                     StringIn(index, "IndexName")));
-  }
+  for (const std::string& lack : WhatIsNotCopied(source, target)) note(lack);
+  if (Status added = AddGlobalIndexes(&client, source, target, note); !added) return added;
   const std::string wanted = TtlAttributeOf(source);
   if (!like.is_null() && MemberOf(source, "TimeToLiveDescription").is_null() && TtlAttributeOf(target).empty())
     note("has no TTL, because an export of a point in time names none; UpdateTimeToLive enables one");
-  if (wanted.empty() || wanted == TtlAttributeOf(target)) return {};
-  json::object request;
-  request["TimeToLiveSpecification"] = {{"Enabled", true}, {"AttributeName", wanted}};
-  const Status set = client.Call("UpdateTimeToLive", std::move(request)).map([](const auto&) {});
-  return set || client.Call("DescribeTimeToLive").map(TtlAttributeOf) == wanted ? Status() : set;
+  return wanted.empty() || wanted == TtlAttributeOf(target) ? Status() : SetTtl(&client, wanted, Expiry::kOn);
 }
 
 // `table`: the description of the table in the store.
@@ -218,7 +91,7 @@ Status CopyFiles(const ExportManifest& manifest, const json::value& table, doubl
     const uint64_t end = done + file.items;
     bool has_lines = file.items > 0;
     const Status read = ReadExportFile(file, manifest.incremental, [&](Result<ItemChange> change) {
-      pace.AwaitTurn();
+      pace.AwaitTurns();
       has_lines = true;
       done = std::min(done + 1, end);
       if (change && sample) sample->Add(change->item);
@@ -426,6 +299,15 @@ void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::stri
       ->check(CLI::Range(1, INT32_MAX));
 }
 
+CLI::Option* AddPatternsOption(CLI::App* command, TableTransfer* transfer) {
+  return RefuseEmpty(command->add_option("--tables", transfer->patterns,
+                                         "Several tables, as names or patterns such as 'shop-*,users'; the URL then "
+                                         "names only the server"))
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->excludes("--table");
+}
+
 bool IsTableSource(const std::string& source) {
   std::error_code ignored;
   return IsTableUrl(source) || IsS3Url(source) || IsManifest(source) || IsFileOfItems(source) ||
@@ -459,12 +341,12 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
                             target->table, target->server.text()));
 
   if (Status fits = CheckFits(manifest.definition, *there); !fits) return fits;
-  // A missing permission to read would otherwise show only after the writes.
-  auto read = TableClient(&*target, &of_store).Call("Scan", {{"Select", "COUNT"}, {"Limit", 1}});
-  if (!read) return Fail(std::move(read.error()));
-  const bool is_empty = MemberOf(*read, "Count") == 0 && MemberOf(*read, "LastEvaluatedKey").is_null();
-  return TableImport(settings, transfer, options, *target, *there, &of_source, &of_store)
-      .Run(*opened, is_empty, counts);
+  const Result<bool> is_empty = IsEmptyTable({&*target, &of_store});
+  if (!is_empty) return Fail(is_empty.error());
+  const Status imported =
+      TableImport(settings, transfer, options, *target, *there, &of_source, &of_store).Run(*opened, *is_empty, counts);
+  if (!imported || !address || *is_empty) return imported;
+  return WarnOfSurplus({&*target, &of_store}, *counts, *settings.err);
 }
 
 Status ExportTable(const Settings& settings, const TableTransfer& transfer, const std::string& folder,

@@ -3,13 +3,15 @@
 
 #include <string>
 
+#include "tools/dynamoctl/access/remote_login.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/transfer/importer.h"
 
 namespace dynamo::ctl {
 
 struct TableTransfer {
-  std::string table;  // In the store.
+  std::string table;                  // In the store.
+  std::vector<std::string> patterns;  // Of the names of several tables.
   uint16_t port = 8000;
   double rate = 0;
   bool ignores_order = false;  // Of the exports that are imported.
@@ -17,6 +19,9 @@ struct TableTransfer {
 
 // Adds --table, --dynamodb-port and --rate. `transfer` outlives the parsing.
 void AddTableOptions(CLI::App* command, TableTransfer* transfer, const std::string& help_of_table);
+
+// Adds --tables, after those.
+CLI::Option* AddPatternsOption(CLI::App* command, TableTransfer* transfer);
 
 // The URL of a table, a folder, a manifest, or a file with items.
 bool IsTableSource(const std::string& source);

@@ -19,6 +19,7 @@
 #include "common/base/text.h"
 #include "node/core/version/ordered_bucket.h"
 #include "tools/dynamoctl/commands.h"
+#include "tools/dynamoctl/moves/move_command.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/ordered_work.h"
 #include "tools/dynamoctl/output_file.h"
@@ -40,6 +41,9 @@ struct ExportArguments {
   std::string file = "-", type, bucket;
   TableTransfer dynamodb;
   std::string at, since;
+  bool follows = false, only_changes = false;
+  std::string existing = "keep";
+  RemoteLogin login;
   int retry_seconds = 60;
 };
 
@@ -207,7 +211,22 @@ Status ExportToUrl(const Settings& settings, const ExportArguments& arguments) {
                        std::chrono::seconds(arguments.retry_seconds));
 }
 
+Status ExportAndFollow(const Settings& settings, const ExportArguments& arguments) {
+  if (!arguments.follows || !IsTableUrl(arguments.file)) {
+    return Fail(
+        Errc::kInvalidArgument,
+        "an export into a running table needs both its URL and --follow: export dynamodb://HOST/TABLE --follow");
+  }
+  const MoveWish wish{Side::kStore, arguments.only_changes ? MoveWish::Base::kEndedImport : MoveWish::Base::kScan,
+                      arguments.existing == "replace"};
+  return MoveTables(settings, {wish, arguments.login.At(arguments.file, settings), arguments.dynamodb,
+                               std::chrono::seconds(arguments.retry_seconds)});
+}
+
 Status Export(const Settings& settings, const ExportArguments& arguments) {
+  if (arguments.follows || IsTableUrl(arguments.file)) return ExportAndFollow(settings, arguments);
+  if (arguments.dynamodb.rate > 0 && arguments.dynamodb.table.empty())
+    return Fail(Errc::kInvalidArgument, "--rate requires --table");
   if (arguments.file.contains("://")) return ExportToUrl(settings, arguments);
   if (!arguments.at.empty() || !arguments.since.empty()) {
     return Fail(Errc::kInvalidArgument,
@@ -247,7 +266,8 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command
       ->add_option("file", arguments->file,
                    "File to write; until it is complete, its name ends in .incomplete; -: standard output. For a "
-                   "table: a folder, or s3://BUCKET/PREFIX or file:///FOLDER, which the nodes write from their log")
+                   "table: a folder, or s3://BUCKET/PREFIX or file:///FOLDER, which the nodes write from their log; "
+                   "with --follow: dynamodb://HOST[:PORT]/TABLE")
       ->capture_default_str();
   command->add_option("--type", arguments->type,
                       "Bucket type; default: all types, or the type 'default' if --bucket is given");
@@ -255,7 +275,7 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   for (const char* selection : {"--type", "--bucket"}) RefuseEmpty(command->get_option(selection));
   AddTableOptions(command, &arguments->dynamodb,
                   "Table to export in the format of DynamoDB; the output is then a folder");
-  command->get_option("--rate")->needs(command->get_option("--table")->excludes("--type", "--bucket"));
+  command->get_option("--table")->excludes("--type", "--bucket");
   RefuseEmpty(command->add_option("--at", arguments->at,
                                   "For a table and a URL: the time to export, such as 2027-01-04T14:02:59Z or seconds "
                                   "since 1970; default: now"))
@@ -263,10 +283,33 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   RefuseEmpty(command->add_option("--since", arguments->since,
                                   "For a table and a URL: export only the changes after this time"))
       ->needs("--table");
-  command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while the node does not respond")
-      ->check(CLI::NonNegativeNumber)
-      ->capture_default_str();
-  command->callback([=] { *chosen = [=] { return Export(*settings, *arguments); }; });
+  CLI::Option* follow =
+      command->add_flag("--follow", arguments->follows,
+                        "Copy a table into one at another server, and then apply its stream until that is disabled");
+  follow->excludes("--type", "--bucket", "--at", "--since");
+  command
+      ->add_flag("--changes-only", arguments->only_changes,
+                 "Copy nothing, and apply the changes since the end of import --follow")
+      ->needs(follow);
+  command
+      ->add_option("--existing", arguments->existing,
+                   "replace: the other table may have items, which are overwritten or deleted")
+      ->check(CLI::IsMember({"keep", "replace"}))
+      ->needs(follow);
+  AddPatternsOption(command, &arguments->dynamodb)->needs(follow);
+  AddRemoteLoginOptions(command, &arguments->login);
+  for (const char* name : {"--source-password-file", "--source-tls-cert"}) command->get_option(name)->needs(follow);
+  const CLI::Option* retry =
+      command
+          ->add_option(
+              "--retry-seconds", arguments->retry_seconds,
+              fmt::format("How long to retry while the node does not respond; {} with --follow", kRetrySecondsOfAMove))
+          ->check(CLI::NonNegativeNumber)
+          ->capture_default_str();
+  command->callback([=] {
+    if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsOfAMove;
+    *chosen = [=] { return Export(*settings, *arguments); };
+  });
 }
 
 }  // namespace dynamo::ctl

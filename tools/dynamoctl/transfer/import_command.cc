@@ -24,6 +24,7 @@
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/commands.h"
+#include "tools/dynamoctl/moves/move_command.h"
 #include "tools/dynamoctl/name_list.h"
 #include "tools/dynamoctl/redis_keys.h"
 #include "tools/dynamoctl/retries.h"
@@ -45,8 +46,9 @@ struct ImportArguments {
   std::string source, existing = "keep", into, type, bucket, encoding;
   TableArguments table;
   TableTransfer dynamodb;
-  std::string source_user, source_password_file;
-  std::string source_certificate_file, source_key_file;
+  RemoteLogin login;
+  bool follows = false;
+  std::string follow_from;
   uint16_t redis_port = 6379;
   int retry_seconds = 60;
 };
@@ -295,14 +297,6 @@ Status Conclude(const Settings& settings, const ImportCounts& counts, const Stat
   return Fail(Errc::kCorrupt, "the import is incomplete: see the messages above");
 }
 
-admin::Credentials TlsOfSource(const Settings& settings, const ImportArguments& arguments) {
-  admin::Credentials with;
-  with.ca_file = settings.given_ca_file;
-  with.certificate_file = arguments.source_certificate_file;
-  with.key_file = arguments.source_key_file;
-  return with;
-}
-
 // The port for clients of Redis of the node that the command talks to, with the same user.
 Result<RedisAddress> RedisPortOf(const Settings& settings, uint16_t port) {
   auto server = admin::ParseAddress(settings.http.url);
@@ -334,10 +328,10 @@ Status ImportFromRedis(const Settings& settings, const ImportArguments& argument
                 "Redis keys are imported into the database with the same number, unless both the address and --into "
                 "name one database, as in redis://HOST/0 --into redis-consistent/100");
   }
-  source.tls = TlsOfSource(settings, arguments);
-  if (!arguments.source_user.empty()) source.user = arguments.source_user;
-  if (!arguments.source_password_file.empty()) {
-    auto password = ReadPassword(arguments.source_password_file);
+  source.tls = arguments.login.Tls(settings);
+  if (!arguments.login.user.empty()) source.user = arguments.login.user;
+  if (!arguments.login.password_file.empty()) {
+    auto password = ReadPassword(arguments.login.password_file);
     if (!password) return Fail(password.error());
     source.password = *std::move(password);
   }
@@ -388,11 +382,19 @@ Status SetDatatype(const Settings& settings, ImportArguments* arguments, ImportO
   return {};
 }
 
-admin::Endpoint EndpointOfSource(const Settings& settings, const ImportArguments& arguments) {
-  admin::Endpoint source(arguments.source, TlsOfSource(settings, arguments));
-  source.with.user = arguments.source_user;
-  source.with.password_file = arguments.source_password_file;
-  return source;
+Status ImportAndFollow(const Settings& settings, const ImportArguments& arguments) {
+  const bool from_exports = !arguments.follow_from.empty();
+  if (IsTableUrl(arguments.source) == from_exports) {
+    return Fail(Errc::kInvalidArgument,
+                "--follow takes a running table, as in import dynamodb://HOST/TABLE --follow; to begin with exports, "
+                "write import EXPORTS --follow-from dynamodb://HOST/TABLE");
+  }
+  const MoveWish wish{Side::kRemote, from_exports ? MoveWish::Base::kExports : MoveWish::Base::kScan,
+                      arguments.existing == "replace"};
+  MoveOrder order{wish, arguments.login.At(from_exports ? arguments.follow_from : arguments.source, settings),
+                  arguments.dynamodb, std::chrono::seconds(arguments.retry_seconds)};
+  if (from_exports) order.exports = arguments.login.At(arguments.source, settings);
+  return MoveTables(settings, order);
 }
 
 Status ImportIntoTable(const Settings& settings, const ImportArguments& arguments) {
@@ -401,17 +403,18 @@ Status ImportIntoTable(const Settings& settings, const ImportArguments& argument
     return Fail(Errc::kInvalidArgument,
                 fmt::format("--into, --type, --bucket, --key, --value and --existing add are not for tables; {}",
                             kSourcesOfTables));
+  if (arguments.follows) return ImportAndFollow(settings, arguments);
   const auto options = OptionsFrom(arguments);
   if (!options) return Fail(options.error());
   ImportCounts counts;
   const Status done =
-      ImportTable(settings, arguments.dynamodb, EndpointOfSource(settings, arguments), *options, &counts);
+      ImportTable(settings, arguments.dynamodb, arguments.login.At(arguments.source, settings), *options, &counts);
   return Conclude(settings, counts, done, "item");
 }
 
 Status Import(const Settings& settings, ImportArguments arguments) {
-  const bool of_table =
-      (arguments.table.key.empty() && IsTableSource(arguments.source)) || !arguments.dynamodb.table.empty();
+  const bool of_table = (arguments.table.key.empty() && IsTableSource(arguments.source)) ||
+                        !arguments.dynamodb.table.empty() || arguments.follows;
   const bool of_server = IsStore(arguments.source) || arguments.source.find("://") != std::string::npos;
   if (!arguments.encoding.empty() && (of_table || of_server))
     return Fail(Errc::kInvalidArgument, "--encoding is only for CSV and for the file of an export");
@@ -428,7 +431,7 @@ Status Import(const Settings& settings, ImportArguments arguments) {
   options->clock_ahead = *clock_ahead;
   if (Status set = SetDatatype(settings, &arguments, &*options); !set) return set;
   std::optional<admin::Endpoint> source;
-  if (IsStore(arguments.source)) source = EndpointOfSource(settings, arguments);
+  if (IsStore(arguments.source)) source = arguments.login.At(arguments.source, settings);
   WarnOfNoDatabase(settings, arguments.type, arguments.bucket);
   Importer importer(settings, *options, source);
   const Status read = source ? ImportStore(arguments, *source, importer) : ImportFile(settings, arguments, importer);
@@ -480,20 +483,7 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command->add_option("--escapes", arguments->table.csv.escapes,
                       "Whether a backslash in CSV begins an escape sequence such as \\\" or \\n (yes) or is a literal "
                       "character (no); default: detected from the start of the file");
-  CLI::Option* password = command
-                              ->add_option("--source-password-file", arguments->source_password_file,
-                                           "File whose first line is the password for the source")
-                              ->check(CLI::ExistingFile);
-  command
-      ->add_option("--source-user", arguments->source_user,
-                   "User name for the source; for a table, the id of an access key")
-      ->needs(password);
-  CLI::Option* certificate = command->add_option("--source-tls-cert", arguments->source_certificate_file,
-                                                 "PEM file with the client certificate for the source");
-  CLI::Option* key = command->add_option("--source-tls-key", arguments->source_key_file,
-                                         "PEM file with the private key of that certificate");
-  certificate->check(CLI::ExistingFile)->needs(key);
-  key->check(CLI::ExistingFile)->needs(certificate);
+  AddRemoteLoginOptions(command, &arguments->login);
   command
       ->add_option("--redis-port", arguments->redis_port,
                    "Redis port of the node given by --http; used to import Redis keys")
@@ -506,10 +496,25 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   command->add_flag("--ignore-order", arguments->dynamodb.ignores_order,
                     "For a table: import exports despite a gap, a step back in time or another source table, and skip "
                     "none that was imported before");
-  command->add_option("--retry-seconds", arguments->retry_seconds, "How long to retry while a node does not respond")
-      ->check(CLI::NonNegativeNumber)
-      ->capture_default_str();
-  command->callback([=] { *chosen = [=] { return Import(*settings, *arguments); }; });
+  CLI::Option* follow = command->add_flag(
+      "--follow", arguments->follows, "For a running table: copy it, and then apply its stream until that is disabled");
+  follow->excludes("--ignore-order");
+  RefuseEmpty(command->add_option("--follow-from", arguments->follow_from,
+                                  "For exports: import them, and then apply the stream of this running table"))
+      ->excludes("--ignore-order");
+  AddPatternsOption(command, &arguments->dynamodb)->needs(follow)->excludes("--follow-from");
+  const CLI::Option* retry =
+      command
+          ->add_option(
+              "--retry-seconds", arguments->retry_seconds,
+              fmt::format("How long to retry while a node does not respond; {} with --follow", kRetrySecondsOfAMove))
+          ->check(CLI::NonNegativeNumber)
+          ->capture_default_str();
+  command->callback([=] {
+    if (!arguments->follow_from.empty()) arguments->follows = true;
+    if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsOfAMove;
+    *chosen = [=] { return Import(*settings, *arguments); };
+  });
 }
 
 }  // namespace dynamo::ctl

@@ -8,6 +8,7 @@
 #include "common/admin/log_window.h"
 #include "common/base/small_file.h"
 #include "node/core/table/definition.h"
+#include "tools/dynamoctl/access/remote_login.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/output_text.h"
 #include "tools/dynamoctl/triggers/trigger.h"
@@ -22,7 +23,8 @@ constexpr std::string_view kPathOfTheEmulator = "/2015-03-31/functions/function/
 struct TriggerArguments {
   std::string table, name, url, format = "Lambda", starting_position;
   std::vector<std::string> filters, headers;
-  std::string headers_folder, ca_file, source_user, source_password_file;
+  std::string headers_folder, ca_file;
+  RemoteLogin login;
   size_t batch_size = 100, lanes = 1;
   std::optional<size_t> concurrency;
   int window_seconds = 0, timeout_seconds = 30;
@@ -78,11 +80,7 @@ struct TriggerTables {
 Result<TriggerTables> TablesOf(const Settings& settings, const TriggerArguments& arguments, Retries* retries) {
   std::optional<TableAddress> elsewhere;
   if (IsTableUrl(arguments.table)) {
-    admin::Endpoint source(arguments.table);
-    source.with.ca_file = settings.given_ca_file;
-    source.with.user = arguments.source_user;
-    source.with.password_file = arguments.source_password_file;
-    Result<TableAddress> address = AddressOfSource(source);
+    Result<TableAddress> address = AddressOfSource(arguments.login.At(arguments.table, settings));
     if (!address) return Fail(std::move(address.error()));
     elsewhere = *std::move(address);
   } else if (!table::IsValidName(arguments.table)) {
@@ -294,9 +292,7 @@ void AddTriggerCommand(CLI::App& app, const Settings* settings, Chosen* chosen) 
   command->add_option("--dynamodb-port", arguments->dynamodb_port, "DynamoDB port of the node given by --http")
       ->envname("DYNAMO_TRIGGER_DYNAMODB_PORT")
       ->capture_default_str();
-  CLI::Option* password = command->add_option("--source-password-file", arguments->source_password_file,
-                                              "File with the secret of the access key for dynamodb://");
-  command->add_option("--source-user", arguments->source_user, "Id of that access key")->needs(password);
+  AddRemoteLoginOptions(command, &arguments->login);
   command
       ->add_option("--metrics-port", arguments->metrics_port, "Port for /metrics, /healthz and /readyz; default: none")
       ->check(CLI::Range(1, 65'535));

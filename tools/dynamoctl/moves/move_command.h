@@ -1,0 +1,22 @@
+// dynamoctl import --follow and dynamoctl export --follow.
+#pragma once
+
+#include "tools/dynamoctl/moves/move_state.h"
+
+namespace dynamo::ctl {
+
+struct MoveOrder {
+  MoveWish wish;
+  admin::Endpoint remote;
+  TableTransfer transfer;
+  std::chrono::seconds retry;
+  std::optional<admin::Endpoint> exports = {};  // For Base::kExports.
+};
+
+// A move runs for days, so it waits longer for a server than other commands.
+inline constexpr int kRetrySecondsOfAMove = 900;
+
+// Returns when the streams of all sources have ended, or after the first failure.
+Status MoveTables(const Settings& settings, const MoveOrder& order);
+
+}  // namespace dynamo::ctl
