@@ -11,7 +11,8 @@ from tree import SourceFile, Tree, Violation
 _MARKS: tuple[tuple[str, re.Pattern[str], str], ...] = (
     ("unfinished", re.compile(r"\b(?:TO" r"DO|FIX" r"ME)\b"), "finish it, or open an issue"),
     ("skipped test", re.compile(r"\b(?:GTEST_" r"SKIP|DIS" r"ABLED_\w*)\b"), "a test that does not run proves nothing"),
-    ("machine path", re.compile(r"(?<![\w./])/(?:wo" r"rk|ho" r"me)/"), "a path of one machine; derive it from the checkout"),
+    # The exception is a folder of the image dynamo-local.
+    ("machine path", re.compile(r"(?<![\w./])/(?:wo" r"rk|ho" r"me)/(?!dynamodblocal\b)"), "a path of one machine; derive it from the checkout"),
 )
 
 

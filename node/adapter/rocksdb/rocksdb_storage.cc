@@ -671,6 +671,7 @@ bool RocksdbStorage::Commit() {
 bool RocksdbStorage::WriteOperations(rocksdb::Status* status) {
   rocksdb::WriteOptions options;
   options.no_slowdown = true;
+  options.disableWAL = store_->settings().is_temporary;
   *status = store_->db().Write(options, &operations_);
   if (!status->IsIncomplete()) return true;
   if (!store_->HoldsWriters()) {

@@ -86,6 +86,7 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
   std::filesystem::create_directory(PathOfNewTables(settings_), ignored);
   rocksdb::DBOptions options = DatabaseOptions(settings_.memory, settings_.cores, hooks.env, log);
   options.create_if_missing = is_new;
+  options.avoid_flush_during_shutdown = settings_.is_temporary;
   options.create_missing_column_families = is_new;
   block_cache_ = std::make_shared<BlockCache>(settings_.memory);
   std::vector<rocksdb::ColumnFamilyDescriptor> families = ColumnFamilies(settings_.memory, block_cache_->cache());

@@ -96,7 +96,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         """The credentials expire long before they say so, as revoked ones do. The token is the time of their end."""
         token = str(time.monotonic() + CREDENTIALS_SECONDS)
-        self._send(200, json.dumps({"AccessKeyId": "role", "SecretAccessKey": "secret", "Token": token, "Expiration": "2100-01-01T00:00:00Z"}).encode())
+        keys = {"AccessKeyId": "role", "SecretAccessKey": "secret", "Token": token, "Expiration": "2100-01-01T00:00:00Z"}
+        self._send(200, json.dumps(keys).encode())
 
     def do_POST(self) -> None:
         request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
