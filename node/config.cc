@@ -33,6 +33,7 @@ struct CommandLine {
   std::string config_file;
   std::string print;
   bool is_local = false;
+  GivenSettings defaults;
 };
 
 std::string Footer() {
@@ -64,9 +65,10 @@ Result<CommandLine> ParseArguments(std::vector<std::string> arguments) {
       "Serve tables at port 8000 as a cluster of one, for laptops and tests. Without --data-dir, the data ends "
       "with the process. The arguments of DynamoDB Local are accepted, too");
   if (std::ranges::find(arguments, kLocalFlag) != arguments.end()) {
-    Result<GivenSettings> given = TakeArgumentsOfDynamodbLocal(&arguments);
+    Result<ArgumentsOfDynamodbLocal> given = TakeArgumentsOfDynamodbLocal(&arguments);
     if (!given) return Fail(std::move(given.error()));
-    line.settings = *std::move(given);
+    line.settings = std::move(given->settings);
+    line.defaults = std::move(given->defaults);
   }
   const CLI::Option* config =
       app.add_option("--config", line.config_file,
@@ -422,6 +424,7 @@ Result<LoadedConfig> LoadConfig(const Invocation& invocation) {
   given.merge(ReadEnvironment(invocation, &loaded.empty_variables));  // merge() keeps existing entries: the flags.
   const auto file = ReadFile(invocation, line->config_file);
   if (!file) return Fail(file.error());
+  if (Status assigned = AssignAll(line->defaults, invocation, loaded.config); !assigned) return Fail(assigned.error());
   // The whole file is validated, also settings that a flag overrides.
   if (Status assigned = AssignAll(*file, invocation, loaded.config); !assigned) return Fail(assigned.error());
   if (Status assigned = AssignAll(given, invocation, loaded.config); !assigned) return Fail(assigned.error());

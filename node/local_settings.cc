@@ -25,7 +25,7 @@ bool HasNoEffect(std::string_view argument) {
 
 }  // namespace
 
-Result<GivenSettings> TakeArgumentsOfDynamodbLocal(std::vector<std::string>* arguments) {
+Result<ArgumentsOfDynamodbLocal> TakeArgumentsOfDynamodbLocal(std::vector<std::string>* arguments) {
   GivenSettings given;
   std::vector<std::string> others;
   bool is_in_memory = false;
@@ -47,9 +47,10 @@ Result<GivenSettings> TakeArgumentsOfDynamodbLocal(std::vector<std::string>* arg
   if (is_in_memory && names_folder)
     return Fail(Errc::kInvalidArgument, "-inMemory keeps no data, so it excludes -dbPath and --data-dir");
   if (is_in_memory) given["data-dir"] = {{""}, kInMemory};
-  if (others.size() < arguments->size() && !is_in_memory && !names_folder) given["data-dir"] = {{"."}, "-dbPath"};
+  GivenSettings defaults;
+  if (others.size() < arguments->size()) defaults["data-dir"] = {{"."}, "-dbPath"};
   *arguments = std::move(others);
-  return given;
+  return ArgumentsOfDynamodbLocal{std::move(given), std::move(defaults)};
 }
 
 Status AssignLocalDefaults(const GivenSettings& given, NodeConfig& config) {

@@ -24,6 +24,14 @@ SOURCE, STORE = [f"127.0.143.{number}" for number in (21, 22, 23)], [f"127.0.143
 AWS, TABLE, WRITERS = "127.0.143.20", "orders", 24
 
 
+def has_written(progress: Json) -> bool:
+    return bool(progress["copied"] + progress["applied"])
+
+
+def is_following(progress: Json) -> bool:
+    return bool(progress["applied"])
+
+
 class Writers:
     """Each has its own keys, so `expected` has the last item of each key, or None after a deletion."""
 
@@ -38,7 +46,7 @@ class Writers:
     def start(self, addresses: list[str]) -> None:
         self._stopped.clear()
         self._began, self._requests = time.monotonic(), 0
-        self._threads = [threading.Thread(target=self._write, args=(own, addresses[own % 3]), daemon=True) for own in range(WRITERS)]
+        self._threads = [threading.Thread(target=self._write, args=(own, addresses[own % len(addresses)]), daemon=True) for own in range(WRITERS)]
         for thread in self._threads:
             thread.start()
 
@@ -106,9 +114,9 @@ class Trip:
         try:
             phases = []
             for kill in range(self._options.kills):
-                phases.append(mover.await_line(lambda line: line["copied"] + line["applied"] > 0)["phase"])
                 set_shards(TableClient(source[0]).call, TABLE, min(2 << kill, 8))
-                mover.await_line(lambda _: True)
+                has_begun = is_following if 2 * kill > self._options.kills else has_written
+                phases.append(mover.await_line(has_begun)["phase"])
                 mover.restart()
             mover.await_current()
             stopping = time.monotonic()
@@ -144,16 +152,18 @@ def main() -> int:
     parser.add_argument("--items", type=int, default=1_000_000)
     parser.add_argument("--rate", type=int, default=1000, help="requests a second")
     parser.add_argument("--kills", type=int, default=5, help="on each way")
+    parser.add_argument("--nodes", type=int, choices=(1, 2, 3), default=3, help="of each cluster")
     options = parser.parse_args()
+    source, store = SOURCE[: options.nodes], STORE[: options.nodes]
     with contextlib.ExitStack() as stack:
-        for addresses, partitions in ((SOURCE, 16), (STORE, 64)):
+        for addresses, partitions in ((source, 16), (store, 64)):
             stack.enter_context(Cluster(options.binaries, addresses, partitions, (*WITH_DYNAMODB, "--shards", "1")))
         proxy = stack.enter_context(like_aws(AWS, SOURCE[0], trouble=0.03))
         trip = Trip(options, proxy)
-        trip.move("there", SOURCE, STORE, "import")
-        trip.compare("there", STORE, "--repair")
-        trip.move("back", STORE, SOURCE, "export", "--changes-only")
-        trip.compare("back", SOURCE, "--repair-remote")
+        trip.move("there", source, store, "import")
+        trip.compare("there", store, "--repair")
+        trip.move("back", store, source, "export", "--changes-only")
+        trip.compare("back", source, "--repair-remote")
     print(", ".join(f"{count} {trouble}" for trouble, count in sorted(proxy.counts.items())))
     return 0
 

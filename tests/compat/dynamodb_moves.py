@@ -98,6 +98,7 @@ class Moves(unittest.TestCase):
         written = self.items(self.store)
         self.assertEqual(self.ctl("import", self.url, "--follow", "--existing", "replace").wait(), 0)
         self.assert_fails(self.ctl("compare", self.url, "--repair"), "--repair-remote")
+        self.assert_fails(self.ctl("import", self.url, "--existing", "replace"), "would undo the application's writes")
         back = self.ctl("export", self.url, "--follow", "--changes-only")
         self.await_equal(back)
         self.assertEqual(self.items(self.source), written)
@@ -198,6 +199,9 @@ class Moves(unittest.TestCase):
         wait_until(lambda: self.source_cluster.ctl(*export).returncode == 0, every=0.5, minutes=1)
         self.source.call("UpdateTable", TableName=self.table, **stream_of())
         self.change(self.source, "second")
+        self.create(items=1, table="another")
+        self.assert_fails(self.ctl("import", folder, "--follow-from", f"{self.proxy.url}/another"), "no export of a point in time of the table")
+        self.assertNotIn("another", self.store.call("ListTables")["TableNames"])
         move = self.ctl("import", folder, "--follow-from", self.url)
         self.assert_fails(move, "add an incremental export")
         self.proxy.stream_age_seconds = 3600

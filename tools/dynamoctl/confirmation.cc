@@ -26,6 +26,14 @@ std::string AskToRemoveSite(const CLI::App& command, const Settings& /*settings*
                      type);
 }
 
+// `place`: of the table that is written.
+std::string AskToReplaceItems(const CLI::App& command, const char* place) {
+  const CLI::Option* const from = command.get_option_no_throw("--follow-from");
+  const bool follows = command.count("--follow") > 0 || (from != nullptr && from->count() > 0);
+  if (!follows || TextOfOption(command, "--existing") != "replace") return "";
+  return fmt::format("Overwrite the items {}, and delete those that the source lacks?", place);
+}
+
 struct Irreversible {
   const char *group, *name;                                   // The name is nullptr if the group is the command.
   std::string (*question)(const CLI::App&, const Settings&);  // Empty: these arguments need no answer.
@@ -43,6 +51,10 @@ constexpr Irreversible kIrreversible[] = {
      [](const CLI::App&, const Settings&) {
        return std::string("A replaced member can never return with its data. Replace it?");
      }},
+    {"import", nullptr,
+     [](const CLI::App& command, const Settings&) { return AskToReplaceItems(command, "in the store"); }},
+    {"export", nullptr,
+     [](const CLI::App& command, const Settings&) { return AskToReplaceItems(command, "at the other server"); }},
     {"compare", nullptr,
      [](const CLI::App& command, const Settings&) -> std::string {
        if (command.count("--repair") + command.count("--repair-remote") == 0) return "";

@@ -47,6 +47,9 @@ TEST(LocalSettings, KeepTheDataWhereDynamodbLocalWould) {
   EXPECT_EQ(LocalNodeWith({"-jar", "DynamoDBLocal.jar", "-sharedDb"}).Config().data_dir, ".");
   EXPECT_EQ(LocalNodeWith({"-jar", "DynamoDBLocal.jar", "-inMemory"}).Config().data_dir, "");
   EXPECT_EQ(LocalNodeWith({"-sharedDb", "--data-dir", "here"}).Config().data_dir, "here");
+  FakeInvocation invocation = LocalNodeWith({"-sharedDb"});
+  invocation.environment["DYNAMO_DATA_DIR"] = "there";
+  EXPECT_EQ(invocation.Config().data_dir, "there");
 }
 
 TEST(LocalSettings, NameTheArgumentThatIsWrong) {

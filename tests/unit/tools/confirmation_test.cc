@@ -43,6 +43,16 @@ TEST(Confirmation, ATriggerAsksOnlyBeforeItDiscardsRecords) {
   EXPECT_THAT(AtTerminal("trigger orders --name mail --redrive", ""), Pair("", true));
 }
 
+TEST(Confirmation, AMoveAsksOnlyBeforeItReplacesItems) {
+  using ::testing::HasSubstr, ::testing::Pair;
+  EXPECT_THAT(AtTerminal("export dynamodb://aws/orders --follow --existing replace", "\n"),
+              Pair(HasSubstr("at the other server"), false));
+  EXPECT_THAT(AtTerminal("import exports --follow-from dynamodb://aws/orders --existing replace", "\n"),
+              Pair(HasSubstr("in the store"), false));
+  EXPECT_THAT(AtTerminal("compare dynamodb://aws/orders --repair", "\n"), Pair(HasSubstr("in the store"), false));
+  EXPECT_THAT(AtTerminal("import dynamodb://aws/orders --follow", ""), Pair("", true));
+}
+
 TEST(Confirmation, TheLogAsksOnlyIfTimesCanBeLost) {
   using ::testing::HasSubstr, ::testing::Pair;
   ScriptedNode node;

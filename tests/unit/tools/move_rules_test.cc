@@ -57,8 +57,21 @@ TEST_F(MoveRules, OverwriteItemsOnlyOnRequest) {
 TEST_F(MoveRules, ResumeTheSameCommand) {
   Store(Side::kRemote, MoveState::Phase::kCopying);
   EXPECT_EQ(Next(kImport), MoveStep::kResume);
-  EXPECT_EQ(Next(kReplacing), MoveStep::kResume);
   EXPECT_THAT(Refusal({Side::kRemote, Base::kExports}), testing::HasSubstr("has items"));
+}
+
+TEST_F(MoveRules, BeginAnewOnceIfTheWishToReplaceIsNew) {
+  Store(Side::kRemote, MoveState::Phase::kFollowing);
+  EXPECT_EQ(Next(kReplacing), MoveStep::kBegin);
+  MoveState state = **MoveStateIn(checkpoint_);
+  state.replaces = true;
+  checkpoint_.note = MoveStateText(state);
+  EXPECT_EQ(Next(kReplacing), MoveStep::kResume);
+}
+
+TEST_F(MoveRules, EmptyNoTableForASourceWithoutItems) {
+  found_.source_has_items = false;
+  EXPECT_THAT(Refusal({Side::kStore, Base::kScan, true}), testing::HasSubstr("not swapped"));
 }
 
 TEST_F(MoveRules, ResumeNothingOfATableThatWasCreatedAgain) {

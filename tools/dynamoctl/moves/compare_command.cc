@@ -50,6 +50,10 @@ class PairComparison {
     const Result<json::value> remote = DefinitionAt(pair_.remote, &retries_);
     if (!remote) return Fail(remote.error());
     const Result<json::value> store = DefinitionAt(pair_.store, &retries_);
+    if (!store && store.error().code == Errc::kNotFound) {
+      PrintLine("missing", "the whole table");
+      return CompareCounts{.differing = 1};
+    }
     if (!store) return Fail(store.error());
     if (IdentityOfTable(*remote) == IdentityOfTable(*store))
       return Fail(Errc::kInvalidArgument, "the URL names the store's own table");
@@ -77,10 +81,9 @@ class PairComparison {
   Result<std::optional<MoveState>> ReadMove(const json::value& store) {
     const TableAddress address = pair_.StateTable();
     TableClient client(&address, &retries_);
-    const Result<std::optional<MoveState>> move = PeekAtCheckpoint(&client).and_then(MoveStateIn);
+    const Result<std::optional<MoveState>> move = PeekAtMove(&client, IdentityOfTable(store));
     // To compare, it is enough to read the two tables.
     if (!move && !arguments_.repaired() && ExceptionOf(move.error()) == "AccessDeniedException") return std::nullopt;
-    if (move && *move && (*move)->store_identity != IdentityOfTable(store)) return std::nullopt;
     return move;
   }
 

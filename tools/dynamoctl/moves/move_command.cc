@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <deque>
+#include <sstream>
 
 #include "common/base/descriptor_limit.h"
 #include "tools/dynamoctl/moves/table_move.h"
+#include "tools/dynamoctl/tables/table_definition.h"
 
 namespace dynamo::ctl {
 namespace {
@@ -21,6 +23,7 @@ tl::unexpected<Error> FailureOf(const TableMove& move, const Error& error) {
 Status ImportExportsOf(const Settings& settings, const MoveOrder& order, const std::string& table, Existing existing) {
   TableTransfer transfer = order.transfer;
   transfer.table = table;
+  transfer.copies_definition = false;
   ImportOptions options;
   options.existing = existing;
   options.retry = order.retry;
@@ -39,13 +42,31 @@ Status CheckRemoteAnswers(const TablePair& pair, Side source, Retries* retries) 
 
 }  // namespace
 
+Status CheckHasNotMovedFrom(const boost::json::value& source, const TableAddress& target,
+                            const boost::json::value& definition, Retries* retries) {
+  const TableAddress address = TablePair{{}, target}.StateTable();
+  TableClient client(&address, retries);
+  const Result<std::optional<MoveState>> move = PeekAtMove(&client, IdentityOfTable(definition));
+  // An import needs no permission for the state table.
+  if (!move) return IsTransient(move.error().code) ? Status(Fail(move.error())) : Status();
+  if (!*move || (*move)->remote_identity != IdentityOfTable(source) || SideInUse(**move) != Side::kStore) return {};
+  return Fail(Errc::kConflict, fmt::format("table {} has moved here from this source, so an import would undo the "
+                                           "application's writes; to import all the same, first delete the table {}",
+                                           target.table, address.table));
+}
+
 Status MoveTables(const Settings& settings, const MoveOrder& order) {
   RaiseDescriptorLimit();
   Retries at_start(std::min(order.retry, kRetryAtStartOfMoveMax));
   const auto pairs = FindTablePairs(settings, order.remote, order.transfer, order.wish.source, &at_start);
   if (!pairs) return Fail(pairs.error());
   if (Status there = CheckRemoteAnswers(pairs->front(), order.wish.source, &at_start); !there) return there;
+  Result<std::vector<ExportManifest>> exports;
+  std::ostringstream repeated_by_the_import;
+  if (order.exports) exports = ReadChainOfExports(*order.exports, /*ignores_order=*/false, repeated_by_the_import);
+  if (!exports) return Fail(std::move(exports.error()));
   MoveContext context{order.wish,
+                      *std::move(exports),
                       std::bind_front(ImportExportsOf, std::cref(settings), std::cref(order)),
                       {order.retry, order.transfer.rate},
                       MoveReport(&settings)};

@@ -15,8 +15,9 @@ bool HasSameTables(const MoveState& state, const MoveSituation& found) {
   return state.remote_identity == found.remote_identity && state.store_identity == found.store_identity;
 }
 
-// A copy that another base has begun cannot be completed.
-bool HasSameBase(const MoveState& state, const MoveWish& wish) {
+// A copy that another base has begun cannot be completed. And who adds --existing replace wants a new copy.
+bool IsRepetition(const MoveState& state, const MoveWish& wish) {
+  if (wish.replaces && !state.replaces && wish.base != MoveWish::Base::kEndedImport) return false;
   if (state.phase == MoveState::Phase::kImportingExports) return wish.base == MoveWish::Base::kExports;
   return state.phase != MoveState::Phase::kCopying || wish.base == MoveWish::Base::kScan;
 }
@@ -48,6 +49,8 @@ std::string MoveStateText(const MoveState& state) {
                    {"phase", NameOfPhase(state.phase)},
                    {"targetHadItems", state.target_had_items},
                    {"streamView", state.stream_view},
+                   {"replaces", state.replaces},
+                   {"baseMicros", state.base_us},
                    {"copied", state.copied}};
   all["segments"] = json::array(state.segments.begin(), state.segments.end());
   return json::serialize(all);
@@ -67,6 +70,8 @@ Result<std::optional<MoveState>> MoveStateIn(const Checkpoint& checkpoint) {
                   static_cast<MoveState::Phase>(phase - kPhasesOfMoves.begin()),
                   MemberOf(all, "targetHadItems") == true,
                   StringIn(all, "streamView"),
+                  MemberOf(all, "replaces") == true,
+                  MemberOf(all, "baseMicros").to_number<uint64_t>(counts_as_zero),
                   MemberOf(all, "copied").to_number<uint64_t>(counts_as_zero)};
   std::ranges::copy(segments, state.segments.begin());
   return state;
@@ -75,6 +80,12 @@ Result<std::optional<MoveState>> MoveStateIn(const Checkpoint& checkpoint) {
 Side SideInUse(const MoveState& state) {
   if (state.phase != MoveState::Phase::kEnded) return state.source;
   return state.source == Side::kRemote ? Side::kStore : Side::kRemote;
+}
+
+Result<std::optional<MoveState>> PeekAtMove(TableClient* client, const std::string& store_identity) {
+  Result<std::optional<MoveState>> move = PeekAtCheckpoint(client).and_then(MoveStateIn);
+  if (move && *move && (*move)->store_identity != store_identity) return std::nullopt;
+  return move;
 }
 
 std::string CureOfGap(Side source) {
@@ -88,7 +99,13 @@ Result<MoveStep> NextStepOfMove(const MoveWish& wish, const MoveSituation& found
                                 const std::string& state_table) {
   const Result<std::optional<MoveState>> stored = MoveStateIn(checkpoint);
   if (!stored) return Fail(stored.error().code, fmt::format("{}: {}", state_table, stored.error().message));
-  if (!*stored || (*stored)->store_identity != found.store_identity) return BeginIfHarmless(wish, found);
+  const bool is_first = !*stored || (*stored)->store_identity != found.store_identity;
+  if (is_first && wish.replaces && found.target_has_items && !found.source_has_items) {
+    return Fail(Errc::kConflict,
+                "the source has no items, so the move would delete all items of the other table; check that import and "
+                "export are not swapped, or empty that table yourself");
+  }
+  if (is_first) return BeginIfHarmless(wish, found);
   const MoveState& state = **stored;
   const bool has_ended = state.phase == MoveState::Phase::kEnded;
   if (state.source != wish.source && !has_ended) {
@@ -111,7 +128,7 @@ Result<MoveStep> NextStepOfMove(const MoveWish& wish, const MoveSituation& found
   if (has_ended) return MoveStep::kNothing;
   if (checkpoint.gap_us != 0 && (!wish.replaces || wish.base == MoveWish::Base::kEndedImport))
     return Fail(Errc::kConflict, "the move has missed records of the stream, " + CureOfGap(wish.source));
-  return checkpoint.gap_us == 0 && HasSameBase(state, wish) ? MoveStep::kResume : BeginIfHarmless(wish, found);
+  return checkpoint.gap_us == 0 && IsRepetition(state, wish) ? MoveStep::kResume : BeginIfHarmless(wish, found);
 }
 
 }  // namespace dynamo::ctl

@@ -19,6 +19,8 @@ struct MoveState {
   Phase phase = Phase::kCopying;
   bool target_had_items = false;
   std::string stream_view = {};  // Of the source.
+  bool replaces = false;         // As in the wish that began the move.
+  WallMicros base_us = 0;        // The time of the full export. 0: none was begun.
   uint64_t copied = 0;
   // Of the phase's Scan. Null: the segment has not begun. True: it has ended. Otherwise the last key that is done with.
   std::array<boost::json::value, kScanSegments> segments = {};
@@ -42,13 +44,16 @@ struct MoveWish {
 // What a command finds. The store's identity is empty if the store lacks the table.
 struct MoveSituation {
   std::string remote_identity, store_identity;
-  bool source_has_stream = false, target_has_items = false;
+  bool source_has_stream = false, target_has_items = false, source_has_items = true;
 };
 
 enum class MoveStep : uint8_t { kBegin, kResume, kTurnBack, kNothing };
 // kConflict: the command would lose or miss changes; the message names the cure.
 Result<MoveStep> NextStepOfMove(const MoveWish& wish, const MoveSituation& found, const Checkpoint& checkpoint,
                                 const std::string& state_table);
+
+// nullopt: that table of the store has had no move. `client`: of its state table.
+Result<std::optional<MoveState>> PeekAtMove(TableClient* client, const std::string& store_identity);
 
 // The end of a message about records that are missing.
 std::string CureOfGap(Side source);

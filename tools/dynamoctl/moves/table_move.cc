@@ -44,6 +44,7 @@ Status TableMove::Check() {
   if (!stored) return Fail(stored.error());
   const Result<MoveStep> step = NextStep(*stored);
   if (step != MoveStep::kBegin) return step.map([](MoveStep) {});
+  if (Status usable = CheckExports(/*base_us=*/0); !usable) return usable;
   StreamClient stream(source);
   return ListEnabledStream(&stream, &retries_).map([](const StreamListing&) {});
 }
@@ -60,8 +61,11 @@ Result<MoveStep> TableMove::NextStep(const Checkpoint& checkpoint) {
   if (of_source == of_target) return Fail(Errc::kInvalidArgument, "the URL names the store's own table");
   const Result<bool> is_empty = there ? IsEmptyTable({&target, &retries_}) : true;
   if (!is_empty) return Fail(is_empty.error());
+  const bool may_delete_all = context_->wish.replaces && !*is_empty;
+  const Result<bool> has_nothing = may_delete_all ? IsEmptyTable({&pair_.at(context_->wish.source), &retries_}) : false;
+  if (!has_nothing) return Fail(has_nothing.error());
   found_ = {imports() ? of_source : of_target, imports() ? of_target : of_source,
-            !StreamViewOf(source_definition_).empty(), !*is_empty};
+            !StreamViewOf(source_definition_).empty(), !*is_empty, !*has_nothing};
   const Result<MoveStep> step = NextStepOfMove(context_->wish, found_, checkpoint, record_.table());
   if (!step || !there || *step == MoveStep::kNothing) return step;
   return CheckFits(source_definition_, *there).map([&step] { return *step; });
@@ -109,6 +113,9 @@ Status TableMove::RunWithLease(const Checkpoint& stored) {
     record_.Set(stored, std::move(state));
   }
   if (*step == MoveStep::kNothing) return {};
+  if (*step == MoveStep::kResume) context_->report.Note(name(), "goes on with the move that an earlier command began");
+  if (!imports() && !StreamViewOf(target_definition_).empty())
+    context_->report.Note(name(), "has a stream at the other server, whose readers see each change that is exported");
 
   const std::jthread watching([this](const std::stop_token& end) { KeepWatching(end); });
   if (Status copied = MakeCopy(); !copied) return copied;
@@ -129,7 +136,7 @@ Status TableMove::Begin() {
   }
   const Phase phase = context_->wish.base == MoveWish::Base::kExports ? Phase::kImportingExports : Phase::kCopying;
   record_.Set({}, {context_->wish.source, found_.remote_identity, found_.store_identity, phase, found_.target_has_items,
-                   StreamViewOf(source_definition_)});
+                   StreamViewOf(source_definition_), context_->wish.replaces});
   return record_.Store();
 }
 
@@ -170,22 +177,41 @@ Status TableMove::MakeCopyInTurn() {
     if (Status copied = ScanFor(next, &*source_, std::bind_front(&TableMove::CopyItems, this)); !copied) return copied;
   }
   if (record_.state().phase != Phase::kSweeping) return {};
-  return ScanFor(Phase::kFollowing, &*target_, std::bind_front(&TableMove::DeleteSurplus, this));
+  const Status swept = ScanFor(Phase::kFollowing, &*target_, std::bind_front(&TableMove::DeleteSurplus, this));
+  if (swept_ > 0)
+    context_->report.Note(name(),
+                          fmt::format("no longer has {} that the source lacks", CountText(swept_.load(), "item")));
+  return swept;
+}
+
+Status TableMove::CheckExports(WallMicros base_us) const {
+  for (const ExportManifest& manifest : context_->exports) {
+    if (manifest.window && manifest.table_id == found_.remote_identity) continue;
+    return Fail(Errc::kConflict,
+                ExportText(manifest) + " is no export of a point in time of the table that --follow-from names");
+  }
+  if (context_->exports.empty() || !context_->exports.front().incremental || base_us != 0) return {};
+  return Fail(Errc::kConflict, "the exports must begin with a full export");
 }
 
 Status TableMove::ImportExports() {
   MoveState state = record_.state();
+  if (Status usable = CheckExports(state.base_us); !usable) return usable;
+  if (const ExportManifest& first = context_->exports.front(); !first.incremental) {
+    // What another full export has brought may since have been deleted.
+    if (state.base_us != 0 && state.base_us != first.window->to) state.target_had_items = true;
+    state.base_us = first.window->to;
+    record_.Set({}, state);
+    if (Status stored = record_.Store(); !stored) return stored;
+  }
   Status imported = context_->import_exports(name(), state.target_had_items ? Existing::kReplace : Existing::kKeep);
   if (!imported) return imported;
   std::ostringstream warning;
   const auto noted = PositionTag(target_->NewClient(), MemberOf(target_definition_, "Table"), &warning).Read();
   if (!noted) return Fail(noted.error());
   const auto* const position = std::get_if<ImportPosition>(&*noted);
-  if (position == nullptr || !position->has_base || position->table_id != found_.remote_identity) {
-    return Fail(Errc::kConflict,
-                "the exports must begin with a full export of a point in time, and be those of the table that "
-                "--follow-from names");
-  }
+  if (position == nullptr || !position->has_base)
+    return Fail(Errc::kConflict, "the table has no note that a full export was imported. " + warning.str());
   StreamClient client(pair_.remote);
   const Result<StreamListing> stream = ListEnabledStream(&client, &retries_);
   if (!stream) return Fail(stream.error());
@@ -245,7 +271,8 @@ Status TableMove::DeleteSurplus(const json::array& items) {
   for (size_t i = 0; i < keys.size(); ++i) {
     if (!(*digests)[i]) deletions.push_back({std::move(keys[i]), /*deletes=*/true});
   }
-  return target_->Write(std::move(deletions), replay_.terms);
+  const size_t count = deletions.size();
+  return target_->Write(std::move(deletions), replay_.terms).map([&] { swept_ += count; });
 }
 
 // After the copy, since an index refuses the items that are older than it and do not fit its key.

@@ -11,6 +11,7 @@
 #include "tools/dynamoctl/moves/move_report.h"
 #include "tools/dynamoctl/moves/replay_sink.h"
 #include "tools/dynamoctl/streams/stream_reader.h"
+#include "tools/dynamoctl/tables/export_folder.h"
 
 namespace dynamo::ctl {
 
@@ -19,7 +20,8 @@ struct MoveContext {
   static constexpr ptrdiff_t kCopiesAtOnce = 2;  // Each holds the pages of all segments.
 
   MoveWish wish;
-  // For Base::kExports. Imports them into the store's table.
+  // For Base::kExports: their chain, and a function that imports it into the store's table.
+  std::vector<ExportManifest> exports;
   std::function<Status(const std::string& table, Existing existing)> import_exports;
   LiveTable::Shared tables;
   MoveReport report;
@@ -52,6 +54,8 @@ class TableMove final : public StreamConsumer {
 
   Status MakeCopy();
   Status MakeCopyInTurn();
+  // `base_us`: as in MoveState.
+  Status CheckExports(WallMicros base_us) const;
   Status ImportExports();
   // Calls `take` with the pages of the table that the phase has not done with, and then enters the next phase.
   Status ScanFor(MoveState::Phase next, LiveTable* table, const std::function<Status(boost::json::array)>& take);
@@ -86,6 +90,7 @@ class TableMove final : public StreamConsumer {
   std::optional<LiveTable> source_, target_;
   ReplaySink::Context replay_;
   std::optional<StreamReader> reader_;
+  std::atomic<uint64_t> swept_ = 0;
   std::atomic<bool> builds_indexes_ = true;
 
   mutable std::mutex mutex_;

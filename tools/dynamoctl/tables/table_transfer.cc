@@ -125,23 +125,6 @@ Status CheckHasFiles(const ExportManifest& manifest) {
   return {};
 }
 
-Result<TableSource> OpenExports(const admin::Endpoint& source, bool ignores_order, std::ostream& notes) {
-  const Result<std::shared_ptr<ExportPlace>> place = IsS3Url(source.url) ? ExportsInS3(source) : LocalExports();
-  if (!place) return Fail(place.error());
-  std::vector<std::string> warnings;
-  Result<std::vector<ExportManifest>> chain = ReadExportManifests(*place, source.url);
-  if (chain) chain = ChainOf(*std::move(chain), ignores_order, &warnings);
-  if (!chain) return Fail(std::move(chain.error()));
-  for (const std::string& warning : warnings) PrintMessage(notes, "warning: " + warning);
-  // A missing file is a gap for the exports after it.
-  if (chain->size() > 1 && !ignores_order) {
-    for (const ExportManifest& manifest : *chain) {
-      if (Status whole = CheckHasFiles(manifest); !whole) return Fail(std::move(whole.error()));
-    }
-  }
-  return TableSource{{}, *std::move(chain)};
-}
-
 Result<TableSource> OpenSource(const admin::Endpoint& source, bool ignores_order, Retries* retries,
                                std::ostream& notes) {
   if (!IsTableUrl(source.url) && !IsS3Url(source.url) && source.url.contains("://")) {
@@ -149,7 +132,11 @@ Result<TableSource> OpenSource(const admin::Endpoint& source, bool ignores_order
                 "the source of a table is dynamodb://HOST[:PORT]/TABLE, or a folder on this host or an s3:// URL with "
                 "an export");
   }
-  if (!IsTableUrl(source.url)) return OpenExports(source, ignores_order, notes);
+  if (!IsTableUrl(source.url)) {
+    return ReadChainOfExports(source, ignores_order, notes).map([](std::vector<ExportManifest> chain) {
+      return TableSource{{}, std::move(chain)};
+    });
+  }
   const Result<TableAddress> address = AddressOfSource(source);
   if (!address) return Fail(address.error());
   return DefinitionAt(*address, retries).map([&](json::value read) {
@@ -268,6 +255,7 @@ class TableImport {
     if (Status same = CheckSameTable(target_, of_store_, definition_); !same || manifest.incremental) return same;
     if (MemberOf(manifest.definition, "Table").is_null())
       return CheckItemCount(Client(), counts->written + counts->unchanged + counts->kept);
+    if (!transfer_.copies_definition) return {};
     // An index would refuse items that are older than it when the import is repeated.
     if (counts->failed > 0) {
       *settings_.err << "The import adds the source's TTL and global indexes only once no item fails.\n";
@@ -314,6 +302,24 @@ bool IsTableSource(const std::string& source) {
          std::filesystem::is_directory(source, ignored);
 }
 
+Result<std::vector<ExportManifest>> ReadChainOfExports(const admin::Endpoint& source, bool ignores_order,
+                                                       std::ostream& notes) {
+  const Result<std::shared_ptr<ExportPlace>> place = IsS3Url(source.url) ? ExportsInS3(source) : LocalExports();
+  if (!place) return Fail(place.error());
+  std::vector<std::string> warnings;
+  Result<std::vector<ExportManifest>> chain = ReadExportManifests(*place, source.url);
+  if (chain) chain = ChainOf(*std::move(chain), ignores_order, &warnings);
+  if (!chain) return Fail(std::move(chain.error()));
+  for (const std::string& warning : warnings) PrintMessage(notes, "warning: " + warning);
+  // A missing file is a gap for the exports after it.
+  if (chain->size() > 1 && !ignores_order) {
+    for (const ExportManifest& manifest : *chain) {
+      if (Status whole = CheckHasFiles(manifest); !whole) return Fail(std::move(whole.error()));
+    }
+  }
+  return chain;
+}
+
 Status ImportTable(const Settings& settings, TableTransfer transfer, const admin::Endpoint& source,
                    const ImportOptions& options, ImportCounts* counts) {
   Retries of_source(options.retry), of_store(options.retry);
@@ -343,6 +349,9 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   if (Status fits = CheckFits(manifest.definition, *there); !fits) return fits;
   const Result<bool> is_empty = IsEmptyTable({&*target, &of_store});
   if (!is_empty) return Fail(is_empty.error());
+  if (transfer.guard && !*is_empty) {
+    if (Status may = transfer.guard(manifest.definition, *target, *there, &of_store); !may) return may;
+  }
   const Status imported =
       TableImport(settings, transfer, options, *target, *there, &of_source, &of_store).Run(*opened, *is_empty, counts);
   if (!imported || !address || *is_empty) return imported;

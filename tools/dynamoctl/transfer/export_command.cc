@@ -41,7 +41,7 @@ struct ExportArguments {
   std::string file = "-", type, bucket;
   TableTransfer dynamodb;
   std::string at, since;
-  bool follows = false, only_changes = false;
+  bool follows = false, only_changes = false, names_port = false;
   std::string existing = "keep";
   RemoteLogin login;
   int retry_seconds = 60;
@@ -207,6 +207,9 @@ Status ExportToUrl(const Settings& settings, const ExportArguments& arguments) {
   if (arguments.dynamodb.table.empty())
     return Fail(Errc::kInvalidArgument, "only a table can be exported to a URL: name it with --table, or name a file");
   if (arguments.dynamodb.rate > 0) return Fail(Errc::kInvalidArgument, "--rate is only for a folder on this host");
+  if (arguments.names_port)
+    return Fail(Errc::kInvalidArgument,
+                "the cluster that --admin names writes an export to a URL; omit --dynamodb-port");
   return ExportFromLog(settings, {arguments.dynamodb.table, arguments.file, arguments.at, arguments.since},
                        std::chrono::seconds(arguments.retry_seconds));
 }
@@ -307,6 +310,7 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
           ->check(CLI::NonNegativeNumber)
           ->capture_default_str();
   command->callback([=] {
+    arguments->names_port = command->count("--dynamodb-port") > 0;
     if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsOfAMove;
     *chosen = [=] { return Export(*settings, *arguments); };
   });

@@ -406,9 +406,11 @@ Status ImportIntoTable(const Settings& settings, const ImportArguments& argument
   if (arguments.follows) return ImportAndFollow(settings, arguments);
   const auto options = OptionsFrom(arguments);
   if (!options) return Fail(options.error());
+  TableTransfer transfer = arguments.dynamodb;
+  transfer.guard = CheckHasNotMovedFrom;
   ImportCounts counts;
   const Status done =
-      ImportTable(settings, arguments.dynamodb, arguments.login.At(arguments.source, settings), *options, &counts);
+      ImportTable(settings, transfer, arguments.login.At(arguments.source, settings), *options, &counts);
   return Conclude(settings, counts, done, "item");
 }
 
