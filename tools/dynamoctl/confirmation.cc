@@ -26,12 +26,12 @@ std::string AskToRemoveSite(const CLI::App& command, const Settings& /*settings*
                      type);
 }
 
-// `place`: of the table that is written.
-std::string AskToReplaceItems(const CLI::App& command, const char* place) {
+// `target`, `source`: the places of the two tables.
+std::string AskToReplaceItems(const CLI::App& command, const std::string& target, const std::string& source) {
   const CLI::Option* const from = command.get_option_no_throw("--follow-from");
   const bool follows = command.count("--follow") > 0 || (from != nullptr && from->count() > 0);
   if (!follows || TextOfOption(command, "--existing") != "replace") return "";
-  return fmt::format("Overwrite the items {}, and delete those that the source lacks?", place);
+  return fmt::format("Overwrite the items of {}, and delete those that {} lacks?", target, source);
 }
 
 struct Irreversible {
@@ -52,9 +52,13 @@ constexpr Irreversible kIrreversible[] = {
        return std::string("A replaced member can never return with its data. Replace it?");
      }},
     {"import", nullptr,
-     [](const CLI::App& command, const Settings&) { return AskToReplaceItems(command, "in the store"); }},
+     [](const CLI::App& command, const Settings&) {
+       return AskToReplaceItems(command, "the store", TextOfOption(command, "source"));
+     }},
     {"export", nullptr,
-     [](const CLI::App& command, const Settings&) { return AskToReplaceItems(command, "at the other server"); }},
+     [](const CLI::App& command, const Settings&) {
+       return AskToReplaceItems(command, TextOfOption(command, "file"), "the store");
+     }},
     {"compare", nullptr,
      [](const CLI::App& command, const Settings&) -> std::string {
        if (command.count("--repair") + command.count("--repair-remote") == 0) return "";

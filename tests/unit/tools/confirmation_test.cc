@@ -46,9 +46,9 @@ TEST(Confirmation, ATriggerAsksOnlyBeforeItDiscardsRecords) {
 TEST(Confirmation, AMoveAsksOnlyBeforeItReplacesItems) {
   using ::testing::HasSubstr, ::testing::Pair;
   EXPECT_THAT(AtTerminal("export dynamodb://aws/orders --follow --existing replace", "\n"),
-              Pair(HasSubstr("at the other server"), false));
+              Pair(HasSubstr("items of dynamodb://aws/orders"), false));
   EXPECT_THAT(AtTerminal("import exports --follow-from dynamodb://aws/orders --existing replace", "\n"),
-              Pair(HasSubstr("in the store"), false));
+              Pair(HasSubstr("items of the store"), false));
   EXPECT_THAT(AtTerminal("compare dynamodb://aws/orders --repair", "\n"), Pair(HasSubstr("in the store"), false));
   EXPECT_THAT(AtTerminal("import dynamodb://aws/orders --follow", ""), Pair("", true));
 }

@@ -72,6 +72,9 @@ TEST_F(MoveRules, BeginAnewOnceIfTheWishToReplaceIsNew) {
 TEST_F(MoveRules, EmptyNoTableForASourceWithoutItems) {
   found_.source_has_items = false;
   EXPECT_THAT(Refusal({Side::kStore, Base::kScan, true}), testing::HasSubstr("not swapped"));
+  Store(Side::kRemote, MoveState::Phase::kEnded);
+  found_.remote_identity = "another";
+  EXPECT_THAT(Refusal({Side::kStore, Base::kScan, true}), testing::HasSubstr("not swapped"));
 }
 
 TEST_F(MoveRules, ResumeNothingOfATableThatWasCreatedAgain) {
@@ -104,6 +107,8 @@ TEST_F(MoveRules, NeverOverwriteTheTableAfterTheCutOver) {
   EXPECT_THAT(Refusal(kReplacing), testing::HasSubstr("delete the table orders.move"));
   found_.source_has_stream = false;
   EXPECT_EQ(Next(kReplacing), MoveStep::kNothing);
+  found_.remote_identity = "another";
+  EXPECT_THAT(Refusal(kReplacing), testing::HasSubstr("from another source"));
 }
 
 }  // namespace

@@ -42,17 +42,27 @@ Status CheckRemoteAnswers(const TablePair& pair, Side source, Retries* retries) 
 
 }  // namespace
 
-Status CheckHasNotMovedFrom(const boost::json::value& source, const TableAddress& target,
-                            const boost::json::value& definition, Retries* retries) {
+Status CheckDisturbsNoMove(Existing existing, const boost::json::value& source, const TableAddress& target,
+                           const boost::json::value& definition, Retries* retries) {
   const TableAddress address = TablePair{{}, target}.StateTable();
   TableClient client(&address, retries);
   const Result<std::optional<MoveState>> move = PeekAtMove(&client, IdentityOfTable(definition));
   // An import needs no permission for the state table.
   if (!move) return IsTransient(move.error().code) ? Status(Fail(move.error())) : Status();
-  if (!*move || (*move)->remote_identity != IdentityOfTable(source) || SideInUse(**move) != Side::kStore) return {};
-  return Fail(Errc::kConflict, fmt::format("table {} has moved here from this source, so an import would undo the "
-                                           "application's writes; to import all the same, first delete the table {}",
-                                           target.table, address.table));
+  if (!*move) return {};
+  const MoveState& state = **move;
+  const std::string cure = "; to import all the same, first delete the table " + address.table;
+  if (SideInUse(state) == Side::kRemote) {
+    if (state.phase == MoveState::Phase::kEnded) return {};
+    return Fail(Errc::kConflict,
+                fmt::format("table {} is being moved here, and another import would make it differ from "
+                            "its source; repeat the command that began the move{}",
+                            target.table, cure));
+  }
+  if (existing == Existing::kKeep && state.remote_identity != IdentityOfTable(source)) return {};
+  return Fail(
+      Errc::kConflict,
+      fmt::format("table {} has moved here, so this import would undo the application's writes{}", target.table, cure));
 }
 
 Status MoveTables(const Settings& settings, const MoveOrder& order) {

@@ -16,9 +16,9 @@ struct MoveOrder {
 // A move runs for days, so it waits longer for a server than other commands.
 inline constexpr int kRetrySecondsOfAMove = 900;
 
-// An ImportGuard.
-Status CheckHasNotMovedFrom(const boost::json::value& source, const TableAddress& target,
-                            const boost::json::value& definition, Retries* retries);
+// An ImportGuard, once it has the first argument.
+Status CheckDisturbsNoMove(Existing existing, const boost::json::value& source, const TableAddress& target,
+                           const boost::json::value& definition, Retries* retries);
 
 // Returns when the streams of all sources have ended, or after the first failure.
 Status MoveTables(const Settings& settings, const MoveOrder& order);

@@ -28,6 +28,12 @@ Result<MoveStep> BeginIfHarmless(const MoveWish& wish, const MoveSituation& foun
                 "--changes-only continues an import --follow of these two tables that has ended, and there is none, so "
                 "the stream may lack changes; to copy all items, replace it with --existing replace");
   }
+  if (found.target_has_items && !found.source_has_items) {
+    return Fail(
+        Errc::kConflict,
+        "the source has no items, so the move would delete all items of the other table; check the URL, and that "
+        "import and export are not swapped, or empty that table yourself");
+  }
   if (!found.target_has_items || wish.replaces) return MoveStep::kBegin;
   return Fail(
       Errc::kConflict,
@@ -99,13 +105,7 @@ Result<MoveStep> NextStepOfMove(const MoveWish& wish, const MoveSituation& found
                                 const std::string& state_table) {
   const Result<std::optional<MoveState>> stored = MoveStateIn(checkpoint);
   if (!stored) return Fail(stored.error().code, fmt::format("{}: {}", state_table, stored.error().message));
-  const bool is_first = !*stored || (*stored)->store_identity != found.store_identity;
-  if (is_first && wish.replaces && found.target_has_items && !found.source_has_items) {
-    return Fail(Errc::kConflict,
-                "the source has no items, so the move would delete all items of the other table; check that import and "
-                "export are not swapped, or empty that table yourself");
-  }
-  if (is_first) return BeginIfHarmless(wish, found);
+  if (!*stored || (*stored)->store_identity != found.store_identity) return BeginIfHarmless(wish, found);
   const MoveState& state = **stored;
   const bool has_ended = state.phase == MoveState::Phase::kEnded;
   if (state.source != wish.source && !has_ended) {
@@ -114,6 +114,13 @@ Result<MoveStep> NextStepOfMove(const MoveWish& wish, const MoveSituation& found
         fmt::format("an {} --follow of this table has not ended, and the two would undo each other's changes; let "
                     "it end or, to give it up, stop it and delete the table {}",
                     state.source == Side::kRemote ? "import" : "export", state_table));
+  }
+  const bool overwrites_table_in_use = wish.source == Side::kRemote && SideInUse(state) == Side::kStore;
+  if (overwrites_table_in_use && !HasSameTables(state, found)) {
+    return Fail(Errc::kConflict,
+                fmt::format("the table has moved here from another source; to overwrite it, delete the "
+                            "table {} and add --existing replace",
+                            state_table));
   }
   if (!HasSameTables(state, found)) return BeginIfHarmless(wish, found);
   if (state.source != wish.source)

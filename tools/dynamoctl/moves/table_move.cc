@@ -113,7 +113,11 @@ Status TableMove::RunWithLease(const Checkpoint& stored) {
     record_.Set(stored, std::move(state));
   }
   if (*step == MoveStep::kNothing) return {};
-  if (*step == MoveStep::kResume) context_->report.Note(name(), "goes on with the move that an earlier command began");
+  if (*step == MoveStep::kResume)
+    context_->report.Note(
+        name(),
+        fmt::format("goes on with the move that an earlier command began; to copy anew, delete the table {} first",
+                    record_.table()));
   if (!imports() && !StreamViewOf(target_definition_).empty())
     context_->report.Note(name(), "has a stream at the other server, whose readers see each change that is exported");
 

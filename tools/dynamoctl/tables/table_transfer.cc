@@ -349,7 +349,7 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   if (Status fits = CheckFits(manifest.definition, *there); !fits) return fits;
   const Result<bool> is_empty = IsEmptyTable({&*target, &of_store});
   if (!is_empty) return Fail(is_empty.error());
-  if (transfer.guard && !*is_empty) {
+  if (transfer.guard) {
     if (Status may = transfer.guard(manifest.definition, *target, *there, &of_store); !may) return may;
   }
   const Status imported =

@@ -10,7 +10,7 @@
 
 namespace dynamo::ctl {
 
-// May refuse an import into a table that has items. It gets the definitions of the source and of that table.
+// May refuse an import. It gets the definitions of the source and of the target.
 using ImportGuard = std::function<Status(const boost::json::value& source, const TableAddress& target,
                                          const boost::json::value& definition, Retries* retries)>;
 

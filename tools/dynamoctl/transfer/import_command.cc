@@ -407,7 +407,7 @@ Status ImportIntoTable(const Settings& settings, const ImportArguments& argument
   const auto options = OptionsFrom(arguments);
   if (!options) return Fail(options.error());
   TableTransfer transfer = arguments.dynamodb;
-  transfer.guard = CheckHasNotMovedFrom;
+  transfer.guard = std::bind_front(CheckDisturbsNoMove, options->existing);
   ImportCounts counts;
   const Status done =
       ImportTable(settings, transfer, arguments.login.At(arguments.source, settings), *options, &counts);
