@@ -92,7 +92,7 @@ class Moves(unittest.TestCase):
         self.assert_fails(self.ctl("export", self.url, "--follow", "--changes-only"), "has not ended")
         self.assert_fails(self.ctl("import", self.url), "is being moved here")
         self.assert_ends_equal(there, self.source)
-        self.assertEqual(self.ttl_status(), "ENABLED")
+        self.assertIn(self.ttl_status(), ("ENABLING", "ENABLED"))
         self.assertEqual(len(self.store.scan(TableName=self.table, IndexName="by_text")), len(self.items(self.source)))
 
         self.change(self.store, "third")

@@ -369,7 +369,7 @@ Status TableMove::HandOver(const json::value& like) {
   const Result<Checkpoint> way_back = CheckpointBeforeNow(Side::kStore);
   if (!way_back) return Fail(way_back.error());
   if (const std::string ttl = TtlAttributeOf(like); !ttl.empty() && ttl != TtlAttributeOf(*there)) {
-    if (Status on = SetTtl(&client, ttl, Expiry::kOn); !on) return on;
+    if (Status on = BeginTtl(pair_.store, &retries_, ttl); !on) return on;
   }
   MoveState ended = record_.state();
   ended.phase = Phase::kEnded;

@@ -51,6 +51,12 @@ std::string KeyTextOf(const json::value& table) {
   return text;
 }
 
+json::object ChangeOfTtl(const std::string& table, const std::string& attribute, Expiry expiry) {
+  json::object request{{"TableName", table}};
+  request["TimeToLiveSpecification"] = {{"Enabled", expiry == Expiry::kOn}, {"AttributeName", attribute}};
+  return request;
+}
+
 // The key, the kind of the projection, and the attributes that it includes.
 using IndexShape = std::tuple<json::array, std::string, std::set<std::string>>;
 
@@ -220,12 +226,19 @@ Status AddGlobalIndexes(TableClient* client, const json::value& source, const js
 }
 
 Status SetTtl(TableClient* client, const std::string& attribute, Expiry expiry) {
-  json::object request;
-  request["TimeToLiveSpecification"] = {{"Enabled", expiry == Expiry::kOn}, {"AttributeName", attribute}};
-  const Status set = client->Call("UpdateTimeToLive", std::move(request)).map([](const auto&) {});
+  const Status set =
+      client->CallAsGiven("UpdateTimeToLive", ChangeOfTtl(client->table(), attribute, expiry)).map([](const auto&) {});
   // The answer to an earlier attempt may have been lost.
   const std::string wanted = expiry == Expiry::kOn ? attribute : "";
   return set || client->Call("DescribeTimeToLive").map(TtlAttributeOf) == wanted ? Status() : set;
+}
+
+Status BeginTtl(const TableAddress& address, Retries* retries, const std::string& attribute) {
+  constexpr std::chrono::milliseconds kAnswerAwaitedFor{100};
+  TableClient hasty(&address, retries, kAnswerAwaitedFor), client(&address, retries);
+  if (hasty.SendOnce("UpdateTimeToLive", ChangeOfTtl(address.table, attribute, Expiry::kOn))) return {};
+  if (client.Call("DescribeTimeToLive").map(TtlAttributeOf) == attribute) return {};
+  return SetTtl(&client, attribute, Expiry::kOn);
 }
 
 }  // namespace dynamo::ctl

@@ -40,5 +40,7 @@ Status AddGlobalIndexes(TableClient* client, const boost::json::value& source, c
                         const std::function<void(const std::string&)>& note);
 enum class Expiry : uint8_t { kOff, kOn };
 Status SetTtl(TableClient* client, const std::string& attribute, Expiry expiry);
+// As SetTtl, but does not wait for the answer, which a node delays while it looks at the items of a large table.
+Status BeginTtl(const TableAddress& address, Retries* retries, const std::string& attribute);
 
 }  // namespace dynamo::ctl
