@@ -66,6 +66,7 @@ std::string ValueFor(const Setting& setting) {
       {"redis-cluster-host", "10.1.2.3"},
       {"backup-s3-endpoint", "https://10.1.2.3:77"},
       {"backup-s3-encryption", "AES256"},
+      {"export-allowed-urls", "s3://a/b,file:///c"},
       {"allowed-hosts", "a.example,b.example"},
       {"dynamodb-allowed-origins", "https://a.example,https://b.example"},
       // Alone, a maximum below the default of what it bounds would be refused.

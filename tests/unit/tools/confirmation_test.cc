@@ -16,7 +16,8 @@ std::pair<std::string, bool> AtTerminal(const std::string& command, const std::s
                                         const Settings& settings = {}) {
   CLI::App app;
   Chosen chosen;
-  for (const auto add : {AddClusterCommands, AddBackupCommands, AddTypeCommands, AddSiteCommands, AddTriggerCommand})
+  for (const auto add : {AddClusterCommands, AddBackupCommands, AddTypeCommands, AddSiteCommands, AddTriggerCommand,
+                         AddImportCommand, AddExportCommand, AddCompareCommand})
     add(app, &settings, &chosen);
   AddConfirmations(app);
   app.parse(command);
