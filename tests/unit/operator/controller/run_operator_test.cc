@@ -36,6 +36,8 @@ TEST(ClusterDomain, IsFoundInTheSearchListOfAPod) {
   EXPECT_EQ(ClusterDomainIn(""), "cluster.local");
 }
 
+constexpr int kWatchedKinds = 13;
+
 class RunOperatorTest : public ::testing::Test {
  protected:
   RunOperatorTest() {
@@ -82,7 +84,7 @@ constexpr char kClusters[] = "/apis/dynamo.internal/v1alpha1/namespaces/shop/dyn
 
 TEST_F(RunOperatorTest, BecomesLeaderAndReconcilesNewCluster) {
   With([this](const std::string& url) {
-    api_.AwaitWatches(12);
+    api_.AwaitWatches(kWatchedKinds);
     EXPECT_TRUE(CheckPages(url));
     api_.Do("POST", kClusters, {{"metadata", {{"name", "demo"}}}, {"spec", {{"replicas", 3}, {"version", "1"}}}});
     EXPECT_TRUE(Await([this] { return !api_.List("/apis/apps/v1/namespaces/shop/statefulsets").empty(); }));
@@ -106,7 +108,7 @@ TEST_F(RunOperatorTest, StandbyQueuesNothingUntilItLeads) {
            {"spec", {{"holderIdentity", "other"}, {"leaseDurationSeconds", 3600}}}});
   api_.Do("POST", kClusters, {{"metadata", {{"name", "demo"}}}, {"spec", {{"replicas", 3}, {"version", "1"}}}});
   With([&](const std::string& url) {
-    api_.AwaitWatches(12);
+    api_.AwaitWatches(kWatchedKinds);
     EXPECT_THAT(MetricsOf(url), HasSubstr("workqueue_adds_total{name=\"dynamocluster\"} 0\n"));
     api_.Do("PATCH", leases + "/dynamo-operator", {{"spec", {{"holderIdentity", ""}}}});
     EXPECT_TRUE(Await([this] { return !api_.List("/apis/apps/v1/namespaces/shop/statefulsets").empty(); }));

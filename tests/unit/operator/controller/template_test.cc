@@ -512,9 +512,10 @@ TEST(TemplateHash, OfReleasedSpecsStays) {
   }
 }
 
-TEST(AllowedUrls, ChangeNoPod) {
+TEST(AllowedUrls, ReachThePodsOnlyIfTheyAreSet) {
   const ClusterSpec spec = SpecOfText(R"({"backup": {"allowedUrls": ["s3://backups/"]}})"), plain = SpecOf({});
-  EXPECT_EQ(Rendered(spec, "StatefulSet", "demo-default"), Rendered(plain, "StatefulSet", "demo-default"));
+  EXPECT_TRUE(Rendered(spec, "StatefulSet", "demo-default").contains("DYNAMO_EXPORT_ALLOWED_URLS"));
+  EXPECT_FALSE(Rendered(plain, "StatefulSet", "demo-default").contains("DYNAMO_EXPORT_ALLOWED_URLS"));
 }
 
 ClusterSpec WithRacks(int replicas, const std::vector<std::optional<int>>& sizes) {
