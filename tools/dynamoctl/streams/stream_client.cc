@@ -18,7 +18,6 @@ ListedShard ListedShardIn(const json::value& shard) {
 
 StreamListing::State StreamStateNamed(std::string_view status) {
   if (status == "ENABLING") return StreamListing::State::kEnabling;
-  if (status == "DISABLING") return StreamListing::State::kDisabling;
   return status == "DISABLED" ? StreamListing::State::kDisabled : StreamListing::State::kEnabled;
 }
 

@@ -12,8 +12,9 @@ namespace dynamo::ctl {
 inline constexpr std::chrono::seconds kStreamSilenceMax{15};
 
 struct StreamListing {
-  // kEnabling: some changes may still get no record. kDisabled: it gets no further shards.
-  enum class State : uint8_t { kEnabling, kEnabled, kDisabling, kDisabled };
+  // kEnabling: some changes may still get no record. kEnabled: also while it is being disabled.
+  // kDisabled: it gets no further shards.
+  enum class State : uint8_t { kEnabling, kEnabled, kDisabled };
 
   std::string arn;
   std::string partition_key;  // The name of that attribute.

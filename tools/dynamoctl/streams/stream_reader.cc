@@ -16,7 +16,7 @@ using std::chrono::seconds;
 // AWS allows ten listings a second, and a few reads of each shard, for all readers together.
 constexpr PollPauses kPausesAtANode{milliseconds(20), milliseconds(250)},
     kPausesElsewhere{milliseconds(250), seconds(1)};
-constexpr Duration kListEvery = seconds(10), kListAgainAfter = seconds(1), kListWhileDisablingEvery = milliseconds(200);
+constexpr Duration kListEvery = seconds(10), kListAgainAfter = seconds(1), kListAtEndEvery = milliseconds(200);
 constexpr Duration kTurnOfReader = milliseconds(100), kCheckpointEvery = seconds(1);
 
 }  // namespace
@@ -92,6 +92,8 @@ Status StreamReader::Run(const std::stop_token& stop) {
 
 Status StreamReader::ReadToEnd(Checkpoint* checkpoint, const std::stop_token& stop) {
   goal_ = Goal::kEndOfStream;
+  // The end of an idle shard must not be noticed late. Lambda polls as often.
+  common_.pauses.idle = kPausesAtANode.idle;
   checkpoint_ = stored_ = *checkpoint;
   stored_at_ = SteadyNow();
   const Status read = ReadWhileHolding(stop);
@@ -158,7 +160,9 @@ Status StreamReader::Follow() {
   if (checkpoint_.stream_arn != stored_.stream_arn) return {};
   if (Status taken = TakeEndedReaders(); !taken) return taken;
   if (SteadyNow() < list_at_) return {};
-  list_at_ = SteadyNow() + kListAgainAfter;
+  // At a cut-over, the application waits for the end.
+  const bool awaits_end = goal_ == Goal::kEndOfStream && HaveAllEnded(checkpoint_.positions);
+  list_at_ = SteadyNow() + (awaits_end ? kListAtEndEvery : kListAgainAfter);
   const Result<StreamListing> listing = client_.List(checkpoint_.stream_arn);
   if (listing) return TakeListing(*listing);
   if (ExceptionOf(listing.error()) == "ResourceNotFoundException")
@@ -190,9 +194,6 @@ Status StreamReader::TakeListing(const StreamListing& listing) {
     return has_ended && !parents.contains(shard.id) && !listing.is_disabled();
   };
   if (std::ranges::none_of(listing.shards, lacks_children)) list_at_ = SteadyNow() + kListEvery;
-  // At a cut-over, the application waits for the end.
-  if (listing.state == StreamListing::State::kDisabling && goal_ == Goal::kEndOfStream)
-    list_at_ = SteadyNow() + kListWhileDisablingEvery;
   StartReaders(listing);
   SetIdle("");
   return {};

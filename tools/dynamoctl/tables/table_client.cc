@@ -54,6 +54,8 @@ tl::unexpected<Error> MalformedTableUrl() {
   return Fail(Errc::kInvalidArgument, "the URL of a table must have the form dynamodb://HOST[:PORT]/TABLE");
 }
 
+bool IsAboutExpiredKeys(std::string_view exception) { return exception.starts_with("ExpiredToken"); }
+
 Errc CodeOfException(int status, std::string_view type) {
   if (type == "ValidationException" || type == "SerializationException" || status == 413) return Errc::kCorrupt;
   if (type == "ResourceNotFoundException") return Errc::kNotFound;
@@ -218,9 +220,18 @@ Result<json::value> TableClient::SendOnce(std::string_view operation, const json
 
 Result<json::value> TableClient::SendTextOnce(std::string_view operation, const std::string& request,
                                               std::unique_lock<std::mutex>* if_long) {
+  AwsCredentials* const role = address_->role.get();
+  if (role == nullptr) return SendSigned(operation, request, address_->keys, if_long);
+  const auto send = [&](const AwsKeys& keys) { return SendSigned(operation, request, keys, if_long); };
+  const Result<AwsKeys> keys = role->Get();
+  Result<json::value> answer = keys.and_then(send);
+  if (answer || !IsAboutExpiredKeys(ExceptionOf(answer.error())) || !role->Renew(*keys)) return answer;
+  return role->Get().and_then(send);
+}
+
+Result<json::value> TableClient::SendSigned(std::string_view operation, const std::string& request, const AwsKeys& keys,
+                                            std::unique_lock<std::mutex>* if_long) {
   constexpr size_t kShortAnswerBytes = 512u << 10;
-  const Result<AwsKeys> keys = address_->role != nullptr ? address_->role->Get() : address_->keys;
-  if (!keys) return Fail(keys.error());
   AwsRequest plain{"POST",
                    "/",
                    {},
@@ -228,7 +239,7 @@ Result<json::value> TableClient::SendTextOnce(std::string_view operation, const 
                     {"content-type", "application/x-amz-json-1.0"},
                     {"x-amz-target", fmt::format("{}.{}", address_->api, operation)}},
                    request};
-  http::Request sent = SignForAws("dynamodb", *keys, address_->region, std::time(nullptr), std::move(plain));
+  http::Request sent = SignForAws("dynamodb", keys, address_->region, std::time(nullptr), std::move(plain));
   std::erase_if(sent.headers, [](const auto& header) { return header.first == "host"; });
   const Result<http::Answer> answer = http_.Send(sent);
   if (!answer) return Fail(answer.error());
@@ -251,10 +262,9 @@ Result<json::value> TableClient::SendTextOnce(std::string_view operation, const 
   }
   Errc code = CodeOfException(answer->status, type);
   if (type == "LimitExceededException" && address_->api == kStreamsApi) code = Errc::kOverloaded;
-  if (type.starts_with("ExpiredToken") && address_->role != nullptr) {
-    address_->role->Renew(*keys);
+  if (IsAboutExpiredKeys(type) && address_->role != nullptr) {
     code = Errc::kUnavailable;
-  } else if (type.starts_with("ExpiredToken")) {
+  } else if (IsAboutExpiredKeys(type)) {
     why +=
         "\n  Repeat the command with new keys. Only those of a role are renewed: see AWS_WEB_IDENTITY_TOKEN_FILE and "
         "AWS_CONTAINER_CREDENTIALS_FULL_URI.";

@@ -70,6 +70,9 @@ class TableClient {
   Result<boost::json::value> Call(std::string_view operation, boost::json::object request = {});
 
  private:
+  Result<boost::json::value> SendSigned(std::string_view operation, const std::string& request, const AwsKeys& keys,
+                                        std::unique_lock<std::mutex>* if_long);
+
   const TableAddress* address_;
   Retries* retries_;
   admin::HttpClient http_;
