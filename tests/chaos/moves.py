@@ -118,7 +118,7 @@ class Trip:
                 has_begun = is_following if 2 * kill > self._options.kills else has_written
                 phases.append(mover.await_line(has_begun)["phase"])
                 mover.restart()
-            mover.await_current()
+            current = mover.await_current()
             stopping = time.monotonic()
             rate = self._writers.stop()
             end_stream(TableClient(source[0]), TABLE)
@@ -126,6 +126,8 @@ class Trip:
             pause = time.monotonic() - stopping
         finally:
             mover.kill()
+        behind = mover.lines()[-1]["applied"] - current["applied"]
+        assert behind <= 5 * self._options.rate, f"the mover has reported {current}, and was {behind} records behind"
         shards = len(TableClient(source[0]).stream(TABLE)["Shards"])
         print(f"{way}: {rate:.0f} requests a second for {stopping - began:.0f} s over {shards} shards; killed while {', '.join(phases)}")
         print(f"{way}: the writers pause for {pause:.2f} s", flush=True)

@@ -62,8 +62,8 @@ class Command:
         wait_until(has_come, minutes=30)
         return next(filter(wanted, self.lines()[old:]))
 
-    def await_current(self) -> None:
-        self.await_line(lambda line: line["phase"] == "following" and line["lagSeconds"] <= 1 and not line["building"])
+    def await_current(self) -> Json:
+        return self.await_line(lambda line: line["phase"] == "following" and line["lagSeconds"] <= 1 and not line["building"])
 
     def wait(self) -> int:
         """Returns the exit code."""

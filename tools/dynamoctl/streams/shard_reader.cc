@@ -3,7 +3,7 @@
 namespace dynamo::ctl {
 
 ShardReader::ShardReader(Common* common, std::string arn, std::string shard, ShardPosition from,
-                         const MakeSink& make_sink)
+                         WallMicros behind_since_us, const MakeSink& make_sink)
     : common_(common),
       arn_(std::move(arn)),
       shard_(std::move(shard)),
@@ -12,7 +12,7 @@ ShardReader::ShardReader(Common* common, std::string arn, std::string shard, Sha
       read_(from),
       idle_(common->pauses.after_records, common->pauses.idle),
       began_(std::move(from)),
-      read_until_us_(SystemTime()),
+      read_until_us_(behind_since_us),
       thread_([this] { state_ = Run(); }) {}
 
 ShardReader::~ShardReader() {
@@ -81,6 +81,7 @@ Status ShardReader::Open() {
 
 Result<std::optional<Duration>> ShardReader::Poll() {
   constexpr size_t kRecordsOfALargePage = 100;
+  constexpr int kEmptyPagesOfAnIdleShard = 3;
   if (Status open = iterator_.empty() ? Open() : Status(); !open) return Fail(std::move(open.error()));
   std::unique_lock if_long(common_->long_answers, std::defer_lock);
   const WallMicros asked_us = SystemTime();
@@ -89,8 +90,11 @@ Result<std::optional<Duration>> ShardReader::Poll() {
   iterator_ = std::move(page->next_iterator);
   const size_t records = page->records.size();
   const bool is_large = records >= kRecordsOfALargePage || if_long.owns_lock();
-  read_until_us_ = is_large && records > 0 ? CreationOfRecord(page->records.back()) : asked_us;
+  // On AWS, an empty page may come before further records.
+  empty_pages_ = records == 0 ? std::min(empty_pages_ + 1, kEmptyPagesOfAnIdleShard) : 0;
+  if (empty_pages_ == kEmptyPagesOfAnIdleShard) read_until_us_ = asked_us;
   if (records > 0) {
+    read_until_us_ = CreationOfRecord(page->records.back());
     read_ = {ShardPosition::Kind::kAfter, SequenceOfRecord(page->records.back())};
     sink_->Add(std::move(page->records));
     idle_.Reset();

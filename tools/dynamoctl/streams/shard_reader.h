@@ -53,7 +53,9 @@ class ShardReader {
   // Gets the token that tells the sink to stop.
   using MakeSink = std::function<std::unique_ptr<ShardSink>(std::stop_token)>;
 
-  ShardReader(Common* common, std::string arn, std::string shard, ShardPosition from, const MakeSink& make_sink);
+  // `behind_since_us`: holds until a page shows the age of the records.
+  ShardReader(Common* common, std::string arn, std::string shard, ShardPosition from, WallMicros behind_since_us,
+              const MakeSink& make_sink);
   ~ShardReader();
   ShardReader(const ShardReader&) = delete;
   ShardReader& operator=(const ShardReader&) = delete;
@@ -83,6 +85,7 @@ class ShardReader {
   ShardPosition read_;    // For the next iterator.
   std::string iterator_;  // Empty: there is none.
   Backoff idle_;
+  int empty_pages_ = 0;  // In a row.
 
   mutable std::mutex mutex_;
   ShardPosition began_;  // Guarded by the mutex.

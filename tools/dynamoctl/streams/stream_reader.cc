@@ -54,8 +54,8 @@ void StreamReader::SetIdle(std::string why) {
 
 Duration StreamReader::lag() const {
   const WallMicros now = SystemTime();
-  WallMicros oldest = now;
   const std::lock_guard lock(mutex_);
+  WallMicros oldest = std::min(now, ended_behind_us_.value_or(now));
   for (const auto& [shard, reader] : readers_) oldest = std::min(oldest, reader->behind_since());
   return Duration(now - oldest);
 }
@@ -203,6 +203,7 @@ Status StreamReader::TakeNextStream() {
   // The readers end by themselves, once their sinks have finished what was read.
   if (!readers_.empty()) return {};
   not_found_.clear();
+  ForgetEndedShards();
   if (!HaveAllEnded(checkpoint_.positions)) {
     if (Status goes_on = NoteGap("the stream " + checkpoint_.stream_arn + " is gone"); !goes_on) return goes_on;
     checkpoint_.positions.clear();
@@ -236,11 +237,17 @@ void StreamReader::StartReaders(const StreamListing& listing) {
   const auto make_sink = [&](std::stop_token stop) { return consumer_->NewSink(listing, std::move(stop)); };
   for (const std::string& shard : ReadableShards(listing.shards, checkpoint_.positions)) {
     if (readers_.contains(shard)) continue;
-    auto reader =
-        std::make_unique<ShardReader>(&common_, listing.arn, shard, checkpoint_.positions.at(shard), make_sink);
+    auto reader = std::make_unique<ShardReader>(&common_, listing.arn, shard, checkpoint_.positions.at(shard),
+                                                ended_behind_us_.value_or(SystemTime()), make_sink);
     const std::lock_guard lock(mutex_);
     readers_[shard] = std::move(reader);
   }
+  ForgetEndedShards();
+}
+
+void StreamReader::ForgetEndedShards() {
+  const std::lock_guard lock(mutex_);
+  ended_behind_us_.reset();
 }
 
 void StreamReader::CollectPositions() {
@@ -255,6 +262,7 @@ Status StreamReader::TakeEndedReaders() {
   for (const std::string& shard : ended) {
     std::unique_lock lock(mutex_);
     const std::unique_ptr<ShardReader> reader = std::move(readers_.extract(shard).mapped());
+    ended_behind_us_ = std::min(reader->behind_since(), ended_behind_us_.value_or(UINT64_MAX));
     lock.unlock();
     ShardPosition& position = checkpoint_.positions[shard];
     position = reader->position();
@@ -285,6 +293,7 @@ void StreamReader::StopReaders() {
   not_found_.clear();
   const std::lock_guard lock(mutex_);
   readers_.clear();
+  ended_behind_us_.reset();
 }
 
 }  // namespace dynamo::ctl

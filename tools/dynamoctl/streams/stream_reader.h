@@ -60,6 +60,7 @@ class StreamReader {
   Status TakeNextStream();
   Status NoteGap(const std::string& cause);
   void StartReaders(const StreamListing& listing);
+  void ForgetEndedShards();
   void StopReaders();
   void CollectPositions();
   // False: the lease is lost.
@@ -79,8 +80,9 @@ class StreamReader {
   std::set<std::string> not_found_;  // The next listing tells whether these shards have expired.
   std::atomic<WallMicros> gap_us_ = 0;
 
-  mutable std::mutex mutex_;  // Guards these two against other threads.
+  mutable std::mutex mutex_;  // Guards these three against other threads.
   std::map<std::string, std::unique_ptr<ShardReader>> readers_;
+  std::optional<WallMicros> ended_behind_us_;  // Of the shards that have ended since the last listing.
   std::string why_idle_ = "it is starting";
 };
 
