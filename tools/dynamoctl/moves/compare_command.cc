@@ -81,7 +81,7 @@ class PairComparison {
   Result<std::optional<MoveState>> ReadMove(const json::value& store) {
     const TableAddress address = pair_.StateTable();
     TableClient client(&address, &retries_);
-    const Result<std::optional<MoveState>> move = PeekAtMove(&client, IdentityOfTable(store));
+    Result<std::optional<MoveState>> move = PeekAtMove(&client, IdentityOfTable(store));
     // To compare, it is enough to read the two tables.
     if (!move && !arguments_.repaired() && ExceptionOf(move.error()) == "AccessDeniedException") return std::nullopt;
     return move;

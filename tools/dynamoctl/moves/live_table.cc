@@ -113,7 +113,7 @@ Status LiveTable::Write(ItemChanges changes, const WriteTerms& terms) {
 }
 
 Status LiveTable::WriteBatch(ItemChanges batch, const WriteTerms& terms) {
-  const Status written = WithClient([&](TableClient* client) {
+  Status written = WithClient([&](TableClient* client) {
     return SendUntilEmpty(&retries_, batch, [&] {
       const Status may = terms.may_write();
       return may ? WriteBatchOnce(client, key_, &batch) : may;
@@ -122,8 +122,8 @@ Status LiveTable::WriteBatch(ItemChanges batch, const WriteTerms& terms) {
   if (written || written.error().code != Errc::kCorrupt) return written;
   if (batch.size() == 1) return terms.on_refused(key_.Of(batch.front().item), written.error().message);
   // One invalid item makes a whole batch invalid.
-  for (ItemChange& change : batch) {
-    if (Status alone = WriteBatch(ItemChanges(1, std::move(change)), terms); !alone) return alone;
+  for (const ItemChange& change : batch) {
+    if (Status alone = WriteBatch(ItemChanges(1, change), terms); !alone) return alone;
   }
   return {};
 }
@@ -132,7 +132,7 @@ Status CopyKeys(const json::array& keys, LiveTable* source, LiveTable* target, c
   return ForEachBatchOf(keys, [&](const json::array& batch) {
     std::map<Hash128, ItemChange> by_key;
     for (const json::value& key : batch) by_key[source->key().DigestOf(key)] = {key, /*deletes=*/true};
-    const Status read = source->Read(batch, [&](json::value item) {
+    Status read = source->Read(batch, [&](json::value item) {
       const Hash128 key = source->key().DigestOf(item);
       by_key[key] = {std::move(item)};
     });

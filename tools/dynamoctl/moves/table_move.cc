@@ -66,7 +66,7 @@ Result<MoveStep> TableMove::NextStep(const Checkpoint& checkpoint) {
   if (!has_nothing) return Fail(has_nothing.error());
   found_ = {imports() ? of_source : of_target, imports() ? of_target : of_source,
             !StreamViewOf(source_definition_).empty(), !*is_empty, !*has_nothing};
-  const Result<MoveStep> step = NextStepOfMove(context_->wish, found_, checkpoint, record_.table());
+  Result<MoveStep> step = NextStepOfMove(context_->wish, found_, checkpoint, record_.table());
   if (!step || !there || *step == MoveStep::kNothing) return step;
   return CheckFits(source_definition_, *there).map([&step] { return *step; });
 }
@@ -249,7 +249,7 @@ Status TableMove::ScanFor(Phase next, LiveTable* table, const std::function<Stat
     }
     return {};
   };
-  const Status scanned = ForEachSegment(
+  Status scanned = ForEachSegment(
       [&](size_t segment) { return scan(segment).or_else([this](const Error& error) { Abort(error); }); });
   if (!scanned) return scanned;
   record_.Change([next](MoveState* state) {

@@ -37,7 +37,7 @@ Result<bool> HasStateOfAReader(TableAddress server, const std::string& name, Ret
 
 Result<std::vector<std::string>> MatchingTables(const std::vector<std::string>& patterns, const TableAddress& server,
                                                 Retries* retries, std::ostream& notes) {
-  const Result<std::vector<std::string>> all = ListTablesAt(server, retries);
+  Result<std::vector<std::string>> all = ListTablesAt(server, retries);
   if (!all) return all;
   const auto matches = [](const std::string& pattern, const std::string& name) {
     return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;

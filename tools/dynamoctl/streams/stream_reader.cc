@@ -96,7 +96,7 @@ Status StreamReader::ReadToEnd(Checkpoint* checkpoint, const std::stop_token& st
   common_.pauses.idle = kPausesAtANode.idle;
   checkpoint_ = stored_ = *checkpoint;
   stored_at_ = SteadyNow();
-  const Status read = ReadWhileHolding(stop);
+  Status read = ReadWhileHolding(stop);
   StopReaders();
   *checkpoint = checkpoint_;
   if (!read || goal_ == Goal::kReached) return read;

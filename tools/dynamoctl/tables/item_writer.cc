@@ -176,8 +176,8 @@ Status ItemWriter::Compare(TableClient& client, const Batch& existing, BatchOutc
   json::array keys;
   for (const ItemChange& change : existing) keys.push_back(key_.Of(change.item));
   std::set<Hash128> there;
-  const Status read = ReadBatch(&client, retries_, std::move(keys), &long_answers_,
-                                [&there](const json::value& item) { there.insert(DigestOfItem(item)); });
+  Status read = ReadBatch(&client, retries_, std::move(keys), &long_answers_,
+                          [&there](const json::value& item) { there.insert(DigestOfItem(item)); });
   if (!read) return read;
   for (const ItemChange& change : existing) {
     if (there.contains(DigestOfItem(change.item))) {

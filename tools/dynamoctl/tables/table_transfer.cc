@@ -352,7 +352,7 @@ Status ImportTable(const Settings& settings, TableTransfer transfer, const admin
   if (transfer.guard) {
     if (Status may = transfer.guard(manifest.definition, *target, *there, &of_store); !may) return may;
   }
-  const Status imported =
+  Status imported =
       TableImport(settings, transfer, options, *target, *there, &of_source, &of_store).Run(*opened, *is_empty, counts);
   if (!imported || !address || *is_empty) return imported;
   return WarnOfSurplus({&*target, &of_store}, *counts, *settings.err);
