@@ -72,7 +72,9 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
       admin.client_register,
       apis_.env.tables,
       std::bind_front(dynamodb::ExportAsAdministrator, &apis_.env),
-      std::bind_front(dynamodb::LoadExportAsAdministrator, &apis_.env)});
+      std::bind_front(dynamodb::LoadExportAsAdministrator, &apis_.env),
+      std::bind_front(&DynamodbApi::Administer, &apis_.dynamodb),
+      apis_.env.audit});
   admin.handler->SetAdminApi([api = admin_.get()](AdminCall call) { return api->AnswerMember(std::move(call)); });
   ApiLimits limits = apis_.env.limits;
   limits.object_bytes_max = limits.object_bytes_of_setting = kAdminBytesMax;
@@ -85,8 +87,8 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
         const auto clients = std::make_shared<HttpApi>(apis_.env);
         return ServeHttp(
             connection, limits,
-            [this, connection, clients](HttpRequest request) {
-              return admin_->AnswerOn(connection, clients.get(), std::move(request));
+            [this, connection, clients, gate](HttpRequest request) {
+              return admin_->AnswerOn(connection, clients.get(), std::move(request), gate->administrator());
             },
             admin.tls, [gate](const HttpRequest& head) { return gate->Refuse(head); });
       });

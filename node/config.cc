@@ -15,6 +15,7 @@
 #include "common/users/secrets_folder.h"
 #include "node/adapter/host/kubernetes_seeds.h"
 #include "node/config_settings.h"
+#include "node/core/table/definition.h"
 #include "node/local_settings.h"
 #include "node/version.h"
 
@@ -362,6 +363,18 @@ Status CheckOrigins(const std::vector<std::string>& origins) {
   return {};
 }
 
+// With a name that no table can have, the trail would silently lack the table that was meant.
+Status CheckAuditedTables(const AuditOptions& audit) {
+  for (const std::string& listed : audit.tables) {
+    const std::string name = listed.ends_with('*') ? listed.substr(0, listed.size() - 1) + "___" : listed;
+    if (table::IsValidName(name)) continue;
+    return Fail(
+        Errc::kInvalidArgument,
+        fmt::format("audit-tables: \"{}\" is neither the name of a table nor a prefix with a * at its end", listed));
+  }
+  return {};
+}
+
 Status CheckBackups(const BackupStorageSettings& backups) {
   if (!backups.s3_endpoint.empty()) {
     if (const auto url = ParseUrl(backups.s3_endpoint); !url) {
@@ -398,6 +411,7 @@ Status Complete(NodeConfig& config) {
   if (Status secured = CheckIsSecured(config); !secured) return secured;
   if (Status hosts = CheckAllowedHosts(config.allowed_hosts); !hosts) return hosts;
   if (Status origins = CheckOrigins(config.dynamodb_allowed_origins); !origins) return origins;
+  if (Status tables = CheckAuditedTables(config.audit); !tables) return tables;
   if (Status backups = CheckBackups(config.backups); !backups) return backups;
   if (Status exports = CheckExportUrls(config.service.export_allowed_urls); !exports) return exports;
   if (config.service.request_timeout > config.service.request_timeout_max) {

@@ -15,6 +15,7 @@
 #include "common/base/time.h"
 #include "common/tls/tls_reloader.h"
 #include "node/adapter/backup/thread_backup_storages.h"
+#include "node/api/audit/audit_options.h"
 #include "node/service/node_service.h"
 
 namespace dynamo {
@@ -64,6 +65,7 @@ struct NodeConfig {
   std::string auth_users_file;        // Empty: authentication of clients is off.
   bool auth_allow_plaintext = false;  // Accept passwords without TLS.
   bool secure_referer_check = true;   // Riak's secure_referer_check.
+  AuditOptions audit;
   std::vector<std::string> dynamodb_allowed_origins;
   bool dynamodb_enforce_throughput = false;
   bool volumes_encrypted = false;

@@ -14,7 +14,7 @@ namespace dynamo {
 
 // Points at a setting's value; the type pointed at is the setting's type.
 using Field = std::variant<std::string*, std::vector<std::string>*, uint16_t*, uint32_t*, uint64_t*, Duration*, bool*,
-                           LogLevel*, TlsMode*>;
+                           LogLevel*, TlsMode*, AuditLevel*>;
 
 struct Setting {
   std::string name;  // "data-dir"; ends in the unit, if there is one.

@@ -19,6 +19,12 @@ namespace {
 
 constexpr std::array<std::pair<TlsMode, std::string_view>, 3> kTlsModes = {
     {{TlsMode::kOff, "off"}, {TlsMode::kOptional, "optional"}, {TlsMode::kRequired, "required"}}};
+constexpr std::array<std::pair<AuditLevel, std::string_view>, 4> kAuditLevels = {
+    {{AuditLevel::kOff, "off"},
+     {AuditLevel::kManagement, "management"},
+     {AuditLevel::kWrites, "writes"},
+     {AuditLevel::kAll, "all"}}};
+const auto& NamesOf(const AuditLevel*) { return kAuditLevels; }
 const auto& NamesOf(const LogLevel*) { return kLogLevels; }
 const auto& NamesOf(const TlsMode*) { return kTlsModes; }
 
@@ -153,7 +159,7 @@ std::string TypeName(const Setting& setting) {
   const Field field = setting.field(config);
   if (std::holds_alternative<std::string*>(field)) return "TEXT";
   if (std::holds_alternative<std::vector<std::string>*>(field)) return "LIST";
-  if (std::holds_alternative<LogLevel*>(field)) return "LEVEL";
+  if (std::holds_alternative<LogLevel*>(field) || std::holds_alternative<AuditLevel*>(field)) return "LEVEL";
   if (std::holds_alternative<TlsMode*>(field)) return "MODE";
   if (std::holds_alternative<bool*>(field)) return "true|false";
   if (std::holds_alternative<Duration*>(field)) return "MS";

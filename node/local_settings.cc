@@ -69,7 +69,8 @@ Status AssignLocalDefaults(const GivenSettings& given, NodeConfig& config) {
   const std::pair<const char*, const char*> defaults[] = {{"dynamodb-port", "8000"}, {"http-port", "0"},
                                                           {"pb-port", "0"},          {"peer-port", "0"},
                                                           {"shards", "1"},           {"memory-budget-bytes", "256Mi"},
-                                                          {"log-level", "warn"},     {"volumes-encrypted", "true"}};
+                                                          {"log-level", "warn"},     {"volumes-encrypted", "true"},
+                                                          {"audit", "off"}};
   for (const auto& [name, value] : defaults) {
     if (given.contains(name)) continue;
     if (Status assigned = Assign(*FindSetting(name), {{value}, kLocalFlag}, config); !assigned) return assigned;

@@ -338,6 +338,7 @@ void Node::MakeService() {
       env.limits.client_register = security_->client_register();
     env.tls = security_->client();
     env.auth = security_->users();
+    env.audit = security_->audit();
     env.scope = &shards_[i]->scope();
     env.clock = &shards_[i]->clock();
     env.request_stats = &request_stats_;

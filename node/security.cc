@@ -6,6 +6,8 @@
 #include <mutex>
 #include <utility>
 
+#include "node/adapter/host/stderr_log.h"
+
 namespace dynamo {
 namespace {
 
@@ -15,6 +17,10 @@ Result<std::unique_ptr<TlsReloader>> OpenReloader(TlsUse use, const TlsConfig& c
   auto reloader = TlsReloader::Open(use, config.mode, config.directory, metrics, log);
   if (reloader) return reloader;
   return Fail(reloader.error().code, fmt::format("tls-{}-folder: {}", TlsUseName(use), reloader.error().message));
+}
+
+WallMicros SystemTime() {
+  return std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now()).time_since_epoch().count();
 }
 
 void ReloadUsersForever(const std::stop_token& stop, ClientAuth* users, Duration interval) {
@@ -28,6 +34,8 @@ void ReloadUsersForever(const std::stop_token& stop, ClientAuth* users, Duration
 
 Result<std::unique_ptr<Security>> Security::Open(const NodeConfig& config, Metrics* metrics, const Logger& log) {
   auto security = std::make_unique<Security>();
+  if (config.audit.level != AuditLevel::kOff)
+    security->audit_ = std::make_unique<AuditTrail>(config.audit, WriteToStderr, SystemTime, metrics);
   auto client = OpenReloader(TlsUse::kClient, config.tls_client, metrics, log);
   if (!client) return Fail(std::move(client.error()));
   auto peer = OpenReloader(TlsUse::kPeer, config.tls_peer, metrics, log);
@@ -44,9 +52,10 @@ Result<std::unique_ptr<Security>> Security::Open(const NodeConfig& config, Metri
   security->admin_ = std::move(*admin);
 
   if (!config.auth_users_file.empty()) {
-    auto users = ClientAuth::Open(config.auth_users_file,
-                                  {.allow_plaintext = config.auth_allow_plaintext, .closing = config.auth_optional},
-                                  metrics, log);
+    auto users = ClientAuth::Open(
+        config.auth_users_file,
+        {.allow_plaintext = config.auth_allow_plaintext, .closing = config.auth_optional, .audit = security->audit()},
+        metrics, log);
     if (!users) return Fail(users.error().code, "auth-users-file: " + users.error().message);
     security->users_ = std::move(*users);
     security->reloading_users_ = std::jthread(ReloadUsersForever, security->users(), config.tls_reload_interval);
@@ -63,11 +72,13 @@ void Security::Reload() {
     if (reloader != nullptr) reloader->Reload();
   }
   if (auth_) auth_->Reload();
+  if (audit_) audit_->RecordCountedLogins();
 }
 
 void Security::Stop() {
   reloading_users_ = {};
   if (users_) users_->Stop();
+  if (audit_) audit_->RecordCountedLogins();
 }
 
 }  // namespace dynamo

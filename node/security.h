@@ -1,5 +1,5 @@
 // TLS and authentication of a node: certificates for clients, peers and the admin port,
-// administrators, and users of the client APIs.
+// administrators, users of the client APIs, and the audit trail.
 #pragma once
 
 #include <memory>
@@ -10,6 +10,7 @@
 #include "common/base/result.h"
 #include "common/tls/tls_reloader.h"
 #include "node/api/admin/admin_auth.h"
+#include "node/api/audit/audit_trail.h"
 #include "node/api/auth/client_auth.h"
 #include "node/api/net/client_register.h"
 #include "node/config.h"
@@ -22,13 +23,14 @@ class Security {
   // outlives this.
   static Result<std::unique_ptr<Security>> Open(const NodeConfig& config, Metrics* metrics, const Logger& log);
 
-  // nullptr: TLS or authentication is off.
+  // nullptr: TLS, authentication or the audit is off.
   TlsReloader* client() const { return client_.get(); }
   TlsReloader* peer() const { return peer_.get(); }
   TlsReloader* admin() const { return admin_.get(); }
   TlsReloader* site() const { return site_.get(); }
   AdminAuth* auth() const { return auth_.get(); }
   ClientAuth* users() const { return users_.get(); }
+  AuditTrail* audit() const { return audit_.get(); }
   ClientRegister* client_register() { return &client_register_; }
 
   // Reloads changed certificates and the token. Call on the thread of shard 0. A thread of its own reloads the users,
@@ -38,6 +40,7 @@ class Security {
   void Stop();
 
  private:
+  std::unique_ptr<AuditTrail> audit_;
   std::unique_ptr<TlsReloader> client_, peer_, admin_, site_;
   std::unique_ptr<AdminAuth> auth_;
   ClientRegister client_register_{std::chrono::steady_clock::now()};

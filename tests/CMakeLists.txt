@@ -45,7 +45,7 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
     add_dependencies(test_${layer} dynamo-load)
   endforeach()
   foreach(test IN ITEMS nine_nodes redis_differential dynamodb_cases usage_cases memory_stored backup_faults closed_ports
-                        local_node)
+                        local_node audit_trail)
     dynamo_script_test(${test} cluster compat/${test}.py)
   endforeach()
   dynamo_script_test(memory_storm cluster compat/memory_storm.py --budget-mib 256 --seconds 60)
@@ -68,7 +68,7 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   dynamo_program_test(manual_metrics contract COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/metrics.py" --check)
   foreach(test IN ITEMS redis_import redis_beside_clients redis_cluster dynamodb_model dynamodb_differential dynamodb_import
                         dynamodb_kinesis dynamodb_recovery dynamodb_replicas dynamodb_exports dynamodb_triggers dynamodb_moves
-                        log_take_over)
+                        log_take_over token_logins)
     dynamo_script_test(${test} compat compat/${test}.py)
   endforeach()
   dynamo_script_test(redis_differential_consistent compat compat/redis_differential.py --consistent --commands 4000)

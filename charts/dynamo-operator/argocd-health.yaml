@@ -24,7 +24,7 @@ data:
     -- Clusters and jobs report above that they need a person. The other kinds tell it by their reason.
     local reports = {DynamoCluster = true, DynamoBackup = true, DynamoRestore = true}
     local passes = {ClusterMissing = true, ClusterUnavailable = true, Creating = true, NodeDown = true, ReplicasChanging = true,
-                    NodesPending = true, NodesBusy = true, ClusterRestoring = true, Starting = true}
+                    NodesPending = true, NodesBusy = true, ClusterRestoring = true, Starting = true, Updating = true, Deleting = true}
     if ready.status == "False" and not reports[obj.kind] and not passes[ready.reason] then
       return health("Degraded", ready)
     end
@@ -33,5 +33,6 @@ data:
   resource.customizations.health.dynamo.internal_DynamoBackupSchedule: *health
   resource.customizations.health.dynamo.internal_DynamoBucketType: *health
   resource.customizations.health.dynamo.internal_DynamoRestore: *health
+  resource.customizations.health.dynamo.internal_DynamoTable: *health
   resource.customizations.health.dynamo.internal_DynamoTrigger: *health
   resource.customizations.health.dynamo.internal_DynamoUser: *health

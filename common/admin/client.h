@@ -80,6 +80,10 @@ class Client {
   Result<Plan> GetPlan(const MemberOperation& staged);
   // The JSON of one table, or for an empty name that of the list.
   Result<std::string> GetTables(const std::string& name);
+  // Runs an operation of DynamoDB's API on the definition of a table, such as "UpdateTable". Both texts are its JSON.
+  Result<std::string> RunTableOperation(const std::string& operation, const std::string& parameters) {
+    return Ask("PUT", "/table-operations/" + operation, parameters);
+  }
   // `table`: only that one; empty: all. `as_user`: with the keys that the endpoint's user may see.
   Result<Usage> GetUsage(const std::string& table, bool as_user);
   // The text of /metrics.

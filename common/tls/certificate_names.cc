@@ -77,14 +77,16 @@ std::vector<ClusterName> ClusterNamesOf(const X509* certificate) {
   return out;
 }
 
+std::string SubjectOf(const X509* certificate) {
+  std::array<char, 256> subject{};
+  X509_NAME_oneline(X509_get_subject_name(certificate), subject.data(), subject.size());
+  return subject.data();
+}
+
 std::string DescribeNames(const X509* certificate) {
   std::vector<std::string> names = AlternativeNames(certificate, GEN_URI);
   for (std::string& name : AlternativeNames(certificate, GEN_DNS)) names.push_back(std::move(name));
-  if (names.empty()) {
-    std::array<char, 256> subject{};
-    X509_NAME_oneline(X509_get_subject_name(certificate), subject.data(), subject.size());
-    names.emplace_back(subject.data());
-  }
+  if (names.empty()) names.push_back(SubjectOf(certificate));
   std::string text;
   for (const std::string& name : names) text += (text.empty() ? "" : " ") + name;
   return Printable(std::move(text));

@@ -33,6 +33,9 @@ std::string ToString(const ClusterName& name);
 // All such names among the subject alternative names of a certificate.
 std::vector<ClusterName> ClusterNamesOf(const X509* certificate);
 
+// "/O=shop/CN=ann".
+std::string SubjectOf(const X509* certificate);
+
 // The alternative names that are URIs or host names, or else the subject, for a log line.
 std::string DescribeNames(const X509* certificate);
 

@@ -13,7 +13,7 @@
 namespace dynamo {
 namespace {
 
-constexpr std::array<std::pair<Permission, std::string_view>, 14> kPermissionNames = {{
+constexpr std::array<std::pair<Permission, std::string_view>, 15> kPermissionNames = {{
     {Permission::kGet, "riak_kv.get"},
     {Permission::kPut, "riak_kv.put"},
     {Permission::kDelete, "riak_kv.delete"},
@@ -28,6 +28,7 @@ constexpr std::array<std::pair<Permission, std::string_view>, 14> kPermissionNam
     {Permission::kWriteItems, "dynamodb.write"},
     {Permission::kManageTable, "dynamodb.manage"},
     {Permission::kReplicateTable, "dynamodb.replicate"},
+    {Permission::kPutItems, "dynamodb.put"},
 }};
 
 std::string DrawBase32(size_t size) {
@@ -36,6 +37,22 @@ std::string DrawBase32(size_t size) {
   DYNAMO_CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(text.data()), static_cast<int>(size)) == 1);
   for (char& c : text) c = kDigits[static_cast<uint8_t>(c) % kDigits.size()];
   return text;
+}
+
+// The permission that includes this one, or else itself.
+Permission WholeOf(Permission permission) {
+  return permission == Permission::kPutItems ? Permission::kWriteItems : permission;
+}
+
+std::vector<std::string_view> FieldsThatDiffer(const User& before, const User& after) {
+  std::vector<std::string_view> fields;
+  if (before.password != after.password) fields.emplace_back("password");
+  if (before.access_keys != after.access_keys) fields.emplace_back("access_keys");
+  if (before.service_accounts != after.service_accounts) fields.emplace_back("service_accounts");
+  if (before.session_secret != after.session_secret) fields.emplace_back("session_secret");
+  if (before.grants != after.grants) fields.emplace_back("grants");
+  if (before.limits != after.limits) fields.emplace_back("limits");
+  return fields;
 }
 
 }  // namespace
@@ -47,7 +64,9 @@ std::string_view PermissionName(Permission permission) {
 std::vector<std::string_view> AllPermissionNames() {
   std::vector<std::string_view> names;
   names.reserve(kPermissionNames.size());
-  for (const auto& [permission, name] : kPermissionNames) names.push_back(name);
+  for (const auto& [permission, name] : kPermissionNames) {
+    if (WholeOf(permission) == permission) names.push_back(name);
+  }
   return names;
 }
 
@@ -58,9 +77,10 @@ std::optional<Permission> PermissionNamed(std::string_view name) {
 }
 
 bool Grant::Covers(Permission permission, GrantTarget target) const {
-  if (!permissions.contains(permission)) return false;
+  if (!permissions.contains(permission) && !permissions.contains(WholeOf(permission))) return false;
   if (type && *type != target.type) return false;
-  return !bucket || *bucket == target.bucket;
+  if (!bucket) return true;
+  return match == Match::kPrefix ? target.bucket.starts_with(*bucket) : target.bucket == *bucket;
 }
 
 bool User::May(Permission permission, GrantTarget target) const {
@@ -72,7 +92,8 @@ bool User::MayAll() const {
   for (const Grant& grant : grants) {
     if (!grant.type) everywhere.insert(grant.permissions.begin(), grant.permissions.end());
   }
-  return everywhere.size() == kPermissionNames.size();
+  return std::ranges::all_of(kPermissionNames,
+                             [&](const auto& named) { return everywhere.contains(WholeOf(named.first)); });
 }
 
 const User* Users::Find(std::string_view name) const {
@@ -83,6 +104,23 @@ const User* Users::Find(std::string_view name) const {
 const User* Users::FindByAccessKey(std::string_view id) const {
   const auto found = names_by_access_key_.find(id);
   return found == names_by_access_key_.end() ? nullptr : Find(found->second);
+}
+
+std::vector<UserChange> ChangesBetween(const Users& before, const Users& after) {
+  std::vector<UserChange> changes;
+  for (const auto& [name, user] : before.by_name()) {
+    if (after.Find(name) == nullptr) changes.push_back({UserChange::Kind::kRemoved, name});
+  }
+  for (const auto& [name, user] : after.by_name()) {
+    const User* const earlier = before.Find(name);
+    if (earlier == nullptr) {
+      changes.push_back({UserChange::Kind::kAdded, name});
+    } else if (*earlier != user) {
+      changes.push_back({UserChange::Kind::kChanged, name, FieldsThatDiffer(*earlier, user)});
+    }
+  }
+  std::ranges::sort(changes, {}, &UserChange::name);
+  return changes;
 }
 
 AccessKey DrawAccessKey() { return {"DYNA" + DrawBase32(16), DrawSecret()}; }

@@ -1,5 +1,5 @@
 // Users of the client APIs and their grants, as read from auth-users-file. The permissions are those
-// of Riak, as far as the APIs have the operation, and three for tables.
+// of Riak, as far as the APIs have the operation, and five for tables.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 
 #include "common/base/result.h"
 #include "common/users/password.h"
+#include "common/users/token_issuer.h"
 
 namespace dynamo {
 
@@ -30,9 +31,11 @@ enum class Permission : uint8_t {
   kWriteItems,
   kManageTable,
   kReplicateTable,
+  kPutItems,  // The part of kWriteItems that deletes no item.
 };
 // "riak_kv.get".
 std::string_view PermissionName(Permission permission);
+// Without those that are a part of another one.
 std::vector<std::string_view> AllPermissionNames();
 std::optional<Permission> PermissionNamed(std::string_view name);  // Ignores letter case.
 
@@ -43,16 +46,22 @@ struct GrantTarget {
 };
 
 struct Grant {
+  enum class Match : uint8_t { kWholeName, kPrefix };
+
   std::set<Permission> permissions;
   std::optional<std::string> type;    // nullopt: any.
   std::optional<std::string> bucket;  // nullopt: the type and every bucket of it.
+  Match match = Match::kWholeName;    // Of the bucket.
 
   bool Covers(Permission permission, GrantTarget target) const;
+  friend bool operator==(const Grant&, const Grant&) = default;
 };
 
 // For the whole cluster. 0: none.
 struct UserLimits {
   uint64_t requests_per_second = 0, bytes_per_second = 0;
+
+  friend bool operator==(const UserLimits&, const UserLimits&) = default;
 };
 
 struct User {
@@ -62,10 +71,14 @@ struct User {
   // The secrets by their ids. A signature can be checked only with the secret itself.
   std::map<std::string, std::string, std::less<>> access_keys = {};
   UserLimits limits = {};
+  // "NAMESPACE/NAME". Their tokens are exchanged for temporary credentials of this user.
+  std::set<std::string, std::less<>> service_accounts = {};
+  std::string session_secret = {};  // All temporary credentials of the user are derived from it.
 
   bool May(Permission permission, GrantTarget target) const;
   // Whether the user has each permission on any type.
   bool MayAll() const;
+  friend bool operator==(const User&, const User&) = default;
 };
 
 class Users {
@@ -77,6 +90,9 @@ class Users {
   const User* Find(std::string_view name) const;
   const User* FindByAccessKey(std::string_view id) const;
   size_t size() const { return by_name_.size(); }
+  const std::map<std::string, User, std::less<>>& by_name() const { return by_name_; }
+  // nullopt: no service account can log in.
+  const std::optional<TokenIssuer>& token_issuer() const { return token_issuer_; }
   // Warnings about grants whose names look like a mistake, with file and line. The grants apply as
   // written.
   const std::vector<std::string>& doubts() const { return doubts_; }
@@ -89,7 +105,18 @@ class Users {
   std::map<std::string, std::string, std::less<>> names_by_access_key_;
   std::vector<std::string> doubts_;
   PasswordHash decoy_;
+  std::optional<TokenIssuer> token_issuer_;
 };
+
+// What differs between the users of two files, in the order of their names.
+struct UserChange {
+  enum class Kind : uint8_t { kAdded, kChanged, kRemoved };
+
+  Kind kind;
+  std::string name;
+  std::vector<std::string_view> fields = {};  // Of kChanged, as the file names them.
+};
+std::vector<UserChange> ChangesBetween(const Users& before, const Users& after);
 
 // A random pair, in the lengths that AWS uses.
 struct AccessKey {

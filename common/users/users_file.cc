@@ -1,10 +1,13 @@
 // Parser of auth-users-file. Structure: users -> name, password_hash or password, access_keys -> id, secret,
-// grants -> permissions, on, limits -> requests_per_second, bytes_per_second.
+// service_accounts, session_secret, grants -> permissions, on, limits -> requests_per_second, bytes_per_second;
+// token_issuer -> issuer, audience, keys, session_seconds.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
+#include <boost/json/object.hpp>
+#include <boost/json/serialize.hpp>
 #include <initializer_list>
 #include <utility>
 
@@ -19,6 +22,7 @@ namespace {
 constexpr char kTypeNameLetters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 constexpr std::string_view kTypeOfTables = "tables";
+constexpr std::string_view kPlaceholder = "use-the-output-of-dynamoctl-access-key";  // In the manual.
 
 bool IsOfTables(Permission permission) { return PermissionName(permission).starts_with("dynamodb."); }
 bool IsOfObjects(Permission permission) { return PermissionName(permission).starts_with("riak_kv."); }
@@ -26,6 +30,12 @@ bool IsOfObjects(Permission permission) { return PermissionName(permission).star
 bool CanNameTable(std::string_view name) {
   return name.size() >= 3 && name.size() <= 255 &&
          name.find_first_not_of(std::string(kTypeNameLetters) + '.') == std::string_view::npos;
+}
+
+// "NAMESPACE/NAME".
+bool CanNameServiceAccount(std::string_view name) {
+  return std::ranges::count(name, '/') == 1 && !name.starts_with('/') && !name.ends_with('/') &&
+         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-./") == std::string_view::npos;
 }
 
 // As a shell, Kubernetes or a template would have replaced it.
@@ -50,7 +60,7 @@ class Reader {
   std::vector<std::string> TakeDoubts() { return std::move(doubts_); }
 
   Result<std::vector<User>> ReadUsers(const YAML::Node& root) {
-    if (auto map = CheckMap(root, "the file", {"users"}); !map) return Fail(map.error());
+    if (auto map = CheckMap(root, "the file", {"users", "token_issuer"}); !map) return Fail(map.error());
     const YAML::Node list = root["users"];
     if (!list || !list.IsSequence() || list.size() == 0)
       return Wrong(root, "users: expected a list of at least one user");
@@ -64,6 +74,26 @@ class Reader {
       users.push_back(std::move(*user));
     }
     return users;
+  }
+
+  // nullopt: the file has none.
+  Result<std::optional<TokenIssuer>> ReadTokenIssuer(const YAML::Node& root) const {
+    const YAML::Node node = root["token_issuer"];
+    if (!node) return std::nullopt;
+    if (auto map = CheckMap(node, "token_issuer", {"issuer", "audience", "keys", "session_seconds"}); !map)
+      return Fail(map.error());
+    const auto name = ReadName(node, "issuer");
+    if (!name) return Fail(name.error());
+    const auto audience = ReadName(node, "audience");
+    if (!audience) return Fail(audience.error());
+    auto keys = ReadTokenKeys(node);
+    if (!keys) return Fail(keys.error());
+    TokenIssuer issuer{*name, *audience, *std::move(keys)};
+    const YAML::Node seconds = node["session_seconds"];
+    if (!seconds) return issuer;
+    issuer.session_seconds = seconds.IsScalar() ? IntegerIn<int64_t>(Trimmed(seconds.Scalar())).value_or(0) : 0;
+    if (issuer.session_seconds >= 1 && issuer.session_seconds <= TokenIssuer::kSessionSecondsMax) return issuer;
+    return Wrong(node, "session_seconds: expected a whole number from 1 to 3600");
   }
 
  private:
@@ -109,8 +139,27 @@ class Reader {
     return name;
   }
 
+  Result<std::vector<std::string>> ReadTokenKeys(const YAML::Node& issuer) const {
+    const YAML::Node list = issuer["keys"];
+    if (!list || !list.IsSequence() || list.size() == 0)
+      return Wrong(issuer, "keys: expected the list of keys that /openid/v1/jwks of the issuer has");
+    std::vector<std::string> keys;
+    for (const YAML::Node& key : list) {
+      boost::json::object fields;
+      for (const char* field : {"kty", "n", "e", "crv", "x", "y"}) {
+        if (key.IsMap() && key[field]) fields[field] = Trimmed(key[field].Scalar());
+      }
+      keys.push_back(serialize(fields));
+      if (const Status usable = CheckTokenKey(keys.back()); !usable)
+        return Wrong(key, "keys: " + usable.error().message);
+    }
+    return keys;
+  }
+
   Result<User> ReadUser(const YAML::Node& node) {
-    if (auto map = CheckMap(node, "a user", {"name", "password", "password_hash", "access_keys", "grants", "limits"});
+    if (auto map = CheckMap(node, "a user",
+                            {"name", "password", "password_hash", "access_keys", "service_accounts", "session_secret",
+                             "grants", "limits"});
         !map) {
       return Fail(map.error());
     }
@@ -121,6 +170,7 @@ class Reader {
     if (name->find(':') != std::string::npos) return Wrong(node["name"], "name: must not contain a colon");
     user.name = std::move(*name);
     if (Status read = ReadAccessKeys(node, &user); !read) return Fail(read.error());
+    if (Status read = ReadServiceAccounts(node, &user); !read) return Fail(read.error());
     if (Status read = ReadLimits(node, &user.limits); !read) return Fail(read.error());
     auto password = ReadPassword(node, user.name);
     if (!password) return Fail(password.error());
@@ -155,6 +205,27 @@ class Reader {
     return {};
   }
 
+  Status ReadServiceAccounts(const YAML::Node& node, User* user) const {
+    // A pod can try secrets against its own credentials at full speed, and then make those of other pods.
+    constexpr size_t kSessionSecretBytesMin = 32;
+    const YAML::Node accounts = node["service_accounts"];
+    if (!accounts) return {};
+    if (!accounts.IsSequence() || accounts.size() == 0)
+      return Wrong(node, "service_accounts: expected a list of NAMESPACE/NAME");
+    for (const YAML::Node& account : accounts) {
+      const std::string_view name = Trimmed(account.Scalar());
+      if (!CanNameServiceAccount(name))
+        return Wrong(node, "service_accounts: expected NAMESPACE/NAME" + Quoted(account));
+      user->service_accounts.emplace(name);
+    }
+    user->session_secret = ReadName(node, "session_secret").value_or("");
+    const bool is_drawn = user->session_secret.size() >= kSessionSecretBytesMin &&
+                          user->session_secret != kPlaceholder && !IsUnexpandedVariable(user->session_secret);
+    if (is_drawn) return {};
+    return Wrong(
+        node, "service_accounts need a session_secret of at least 32 characters; draw one with dynamoctl access-key");
+  }
+
   Status ReadLimits(const YAML::Node& user, UserLimits* limits) const {
     constexpr uint64_t kLimitMax = 1'000'000'000'000;
     const YAML::Node given = user["limits"];
@@ -184,7 +255,7 @@ class Reader {
     constexpr size_t kSecretBytesMin = 16;
     if (IsUnexpandedVariable(secret)) {
       Doubt(at, "secret: looks like a variable, but the node expands none and takes the text itself as the secret");
-    } else if (secret == "use-the-output-of-dynamoctl-access-key") {
+    } else if (secret == kPlaceholder) {
       Doubt(at, "secret: is the placeholder of the manual; draw one with dynamoctl access-key");
     } else if (secret.size() < kSecretBytesMin) {
       Doubt(at, "secret: is short enough to be guessed; draw one with dynamoctl access-key");
@@ -214,8 +285,9 @@ class Reader {
 
   Result<PasswordHash> ReadPassword(const YAML::Node& user, const std::string& name) {
     const bool plain = static_cast<bool>(user["password"]);
-    // A user with only access keys gets a password that is never told.
-    if (!plain && !user["password_hash"] && user["access_keys"]) return HashPassword(DrawAccessKey().secret, name, 1);
+    // No password has an empty hash.
+    if (!plain && !user["password_hash"] && (user["access_keys"] || user["service_accounts"]))
+      return PasswordHash{1, name, ""};
     if (plain == static_cast<bool>(user["password_hash"])) {
       return Wrong(user, fmt::format("user \"{}\": expected either password_hash or password", name));
     }
@@ -242,7 +314,7 @@ class Reader {
     } else if (type != "default" && SameWord(type, "default")) {
       doubt("type", type, "the name of Riak's default type is default");
     } else if (type != kTypeOfTables && std::ranges::any_of(grant.permissions, IsOfTables)) {
-      doubt("type", type, "the dynamodb permissions apply only to {type: tables} or {type: tables, bucket: TABLE}");
+      doubt("type", type, "the dynamodb permissions apply only to {type: tables} or {table: TABLE}");
     } else if (type == kTypeOfTables && std::ranges::any_of(grant.permissions, IsOfObjects)) {
       doubt("type", type, "the riak_kv permissions do not apply to tables; use dynamodb.read and dynamodb.write");
     }
@@ -251,7 +323,7 @@ class Reader {
     } else if (grant.bucket && Trimmed(*grant.bucket) != *grant.bucket) {
       doubt("bucket", Trimmed(*grant.bucket), "invisible characters at its ends are part of the name");
     } else if (grant.bucket && grant.bucket->find('*') != std::string::npos) {
-      doubt("bucket", *grant.bucket, "a name is no pattern, so give each bucket or table a grant of its own");
+      doubt("bucket", *grant.bucket, "a name is no pattern; only {table: PREFIX*} takes one");
     } else if (grant.bucket && type == kTypeOfTables && std::ranges::any_of(grant.permissions, IsOfTables) &&
                !CanNameTable(*grant.bucket)) {
       doubt("bucket", *grant.bucket, "the name of a table has 3 to 255 letters, digits, dots, dashes and underscores");
@@ -260,6 +332,26 @@ class Reader {
 
   // YAML 1.1 tools write the key "on" as "true".
   static YAML::Node TargetOf(const YAML::Node& grant) { return grant["on"] ? grant["on"] : grant["true"]; }
+
+  Result<Grant> OnTables(const YAML::Node& on, Grant grant) const {
+    if (on.size() > 1) return Wrong(on, "on: table stands alone, without type and bucket");
+    if (!std::ranges::all_of(grant.permissions, IsOfTables))
+      return Wrong(on, "on: a table takes only the dynamodb permissions, such as dynamodb.read");
+    auto name = ReadName(on, "table");
+    if (!name) return Fail(name.error());
+    grant.type = kTypeOfTables;
+    if (*name == "*") return grant;
+    const bool is_prefix = name->ends_with('*');
+    if (is_prefix) name->pop_back();
+    // A prefix may be shorter than a name.
+    if (!CanNameTable(is_prefix && name->size() < 3 ? *name + "__" : *name))
+      return Wrong(on,
+                   "on: table must have 3 to 255 letters, digits, dots, dashes and underscores, or be such a prefix "
+                   "with a * at its end");
+    grant.bucket = *std::move(name);
+    grant.match = is_prefix ? Grant::Match::kPrefix : Grant::Match::kWholeName;
+    return grant;
+  }
 
   Result<Grant> ReadGrant(const YAML::Node& node) {
     if (auto map = CheckMap(node, "a grant", {"permissions", "on", "true"}); !map) return Fail(map.error());
@@ -276,8 +368,9 @@ class Reader {
     }
     const YAML::Node on = TargetOf(node);
     if (on && on.IsScalar() && SameWord(on.Scalar(), "any")) return grant;
-    if (!on || !on.IsMap()) return Wrong(node, "on: expected any, {type: T} or {type: T, bucket: B}");
-    if (auto map = CheckMap(on, "on", {"type", "bucket"}); !map) return Fail(map.error());
+    if (!on || !on.IsMap()) return Wrong(node, "on: expected any, {type: T}, {type: T, bucket: B} or {table: TABLE}");
+    if (auto map = CheckMap(on, "on", {"type", "bucket", "table"}); !map) return Fail(map.error());
+    if (on["table"]) return OnTables(on, std::move(grant));
     auto type = ReadName(on, "type");
     if (!type) return Fail(type.error());
     grant.type = std::move(*type);
@@ -308,7 +401,10 @@ Result<Users> Users::Parse(std::string_view text, const std::string& file) {
     Reader reader(file);
     auto read = reader.ReadUsers(*root);
     if (!read) return Fail(read.error());
+    auto issuer = reader.ReadTokenIssuer(*root);
+    if (!issuer) return Fail(issuer.error());
     Users users;
+    users.token_issuer_ = *std::move(issuer);
     users.doubts_ = reader.TakeDoubts();
     for (User& user : *read) {
       users.decoy_.iterations = std::max(users.decoy_.iterations, user.password.iterations);

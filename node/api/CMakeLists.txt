@@ -1,4 +1,4 @@
-dynamo_layer(api EXCLUDE "/api/dynamodb/" PROTOS riak/pb/riak.proto USES dynamo_admin dynamo_tls dynamo_users dynamo_env dynamo_core dynamo_base dynamo_asio
+dynamo_layer(api EXCLUDE "/api/dynamodb/" PROTOS riak/pb/riak.proto USES dynamo_admin dynamo_aws dynamo_tls dynamo_users dynamo_env dynamo_core dynamo_base dynamo_asio
   Boost::json protobuf::libprotobuf prometheus-cpp::core ZLIB::ZLIB)
 add_subdirectory(dynamodb)
 

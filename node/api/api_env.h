@@ -17,6 +17,7 @@
 
 namespace dynamo {
 
+class AuditTrail;
 class ClientAuth;
 class ExportHandler;
 class RecoveryHandler;
@@ -60,6 +61,7 @@ struct ApiEnv {
   std::vector<std::string> allowed_hosts = {};  // See HostCheck.
   ExportHandler* exports = nullptr;             // Needed for the DynamoDB API.
   std::string log_url_on_demand = {};  // Where the first request for recovery starts the log. Empty: it is refused.
+  AuditTrail* audit = nullptr;         // nullptr: the audit is off.
 };
 
 }  // namespace dynamo

@@ -13,7 +13,8 @@ constexpr size_t kRecentFilesMax = 64;
 
 uint64_t ChecksumOfUser(const UserEntry& user) {
   return Checksum64(user.name + '\n' + user.password_hash + '\n' + kube::json::serialize(user.grants) +
-                    kube::json::serialize(user.access_keys) + kube::json::serialize(user.limits));
+                    kube::json::serialize(user.access_keys) + kube::json::serialize(user.limits) +
+                    kube::json::serialize(user.service_accounts) + user.session_secret);
 }
 
 }  // namespace

@@ -24,6 +24,18 @@ bool IsRefused(const kube::ApiError& error) {
   return error.kind == kube::ApiError::Kind::kForbidden || error.kind == kube::ApiError::Kind::kInvalid;
 }
 
+kube::Object WithFinalizer(const kube::Object& object, const char* finalizer, bool present) {
+  kube::json::array all;
+  bool had = false;
+  for (const kube::json::value& name : kube::ArrayAt(object, "metadata.finalizers")) {
+    had |= name == finalizer;
+    if (name != finalizer) all.push_back(name);
+  }
+  if (had == present) return {};
+  if (present) all.emplace_back(finalizer);
+  return {{"finalizers", std::move(all)}};
+}
+
 kube::Answer<void> Subject::Write(const char* part, const kube::Object& fields) {
   if (HasAlready(object_.if_contains(part), fields)) return {};
   kube::Object patch{{"metadata", kube::Object{}}};

@@ -1,4 +1,4 @@
-// The one way in which backups, restores, schedules, users, bucket types and triggers are reconciled.
+// The one way in which backups, restores, schedules, users, bucket types, tables and triggers are reconciled.
 //
 // A pass reads the resource from the API server, and writes only to the version that it has read. An error of the API
 // server ends the pass, and changes no state: the next pass goes on from what was written. Only a refusal, which
@@ -38,6 +38,9 @@ class Subject {
   const kube::Resource* resource_;
   kube::Object object_;
 };
+
+// The fields for Subject::WriteMetadata. The finalizers of others stay.
+kube::Object WithFinalizer(const kube::Object& object, const char* finalizer, bool present);
 
 // When to look again; nullopt: only after a change.
 using NextPass = kube::Answer<std::optional<Duration>>;

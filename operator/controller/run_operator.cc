@@ -21,6 +21,7 @@
 #include "operator/controller/backup/schedule_reconciler.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/cluster_reconciler.h"
+#include "operator/controller/table_reconciler.h"
 #include "operator/controller/trigger_reconciler.h"
 #include "operator/controller/user_reconciler.h"
 
@@ -191,6 +192,8 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
                    [&types](const std::string&, const kube::ObjectRef& before, const kube::ObjectRef& after) {
                      if (before && NeedsReconcile(before, after)) types.WakeAllOf(NamedClusterKeyOf(*before));
                    });
+  const Jobs tables(DynamoTables(), options.watch_namespace, client->get(), log, &metrics, &clock,
+                    std::make_unique<TableReconciler>(client->get(), log, cluster.nodes));
   const Jobs triggers(DynamoTriggers(), options.watch_namespace, client->get(), log, &metrics, &clock,
                       std::make_unique<TriggerReconciler>(client->get(), log, &metrics, cluster.default_image));
   const auto wake_cluster = [&](const std::string& key) {
@@ -232,6 +235,7 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
     users.Wake(key);
     types.WakeAllOf(key);
     schedules.WakeAllOf(key);
+    tables.WakeAllOf(key);
     triggers.WakeAllOf(key);
   };
   kube::Informer clusters(client->get(), log, {DynamoClusters(), options.watch_namespace, {}}, wake);
@@ -251,7 +255,7 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
   kube::LeaderElector elector(lease_client->get(), log, &metrics, {own_namespace, kLeaseName, identity});
   std::vector<kube::Informer*> informers = {&clusters, &sets, &node_pods, &volumes, &services, &policies, &budgets};
   std::vector<kube::Controller*> controllers = {&controller, &log_controller};
-  for (const Jobs* jobs : {&backups, &restores, &schedules, &triggers, &types, &users}) {
+  for (const Jobs* jobs : {&backups, &restores, &schedules, &tables, &triggers, &types, &users}) {
     informers.push_back(jobs->informer());
     controllers.push_back(jobs->controller());
   }

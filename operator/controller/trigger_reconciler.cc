@@ -118,6 +118,11 @@ Answer<std::optional<TriggerReconciler::State>> TriggerReconciler::ReadLogin(Tri
     if (!resource) return tl::unexpected(resource.error());
     if (StringAt(*resource, "spec.cluster") != cluster.name)
       return State{"UserMissing", fmt::format("the cluster {} has no DynamoUser {}", cluster.name, user)};
+    if (!GetsLoginSecret(*resource) && StringAt(*resource, "status.secret").empty())
+      return State{
+          "UserMissing",
+          fmt::format("the DynamoUser {} has service accounts, and so no Secret; give the trigger a user of its own",
+                      user)};
   }
   const std::string name = user.empty() ? cluster.BindingName() : LoginSecretName(user);
   auto login = Find(kube::Secrets(), input->trigger, name);

@@ -1,8 +1,10 @@
 #include "operator/controller/user_reconciler.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <boost/algorithm/string/split.hpp>
 #include <cmath>
 #include <cstdlib>
 #include <utility>
@@ -20,6 +22,7 @@
 #include "operator/cluster/spec/spec.h"
 #include "operator/controller/certificate_secrets.h"
 #include "operator/controller/node_access.h"
+#include "operator/controller/service_accounts.h"
 
 namespace dynamo::op {
 namespace {
@@ -36,12 +39,43 @@ constexpr Duration kHashTimeOfAPass = std::chrono::seconds(10);
 constexpr char kUsersField[] = "users.yaml", kHashesField[] = "hashes.json";
 // Of a user's Secret. Operator 0.1.2 does not write it.
 constexpr char kSourceAnnotation[] = "dynamo.internal/password-source";
+constexpr char kRotateTokenAnnotation[] = "dynamo.internal/rotate-token",
+               kRotatedAtAnnotation[] = "dynamo.internal/rotated-at";
+constexpr char kNextKeyField[] = "nextAccessKey", kPreviousKeysField[] = "previousAccessKeys";
 // A node takes 64 KiB before a login, and HTTP sends the password in base64.
 constexpr size_t kPasswordBytesMax = size_t{32} << 10;
 
 // Not taken from the user's Secret: an id that two users have would make the nodes refuse the whole file.
 std::string AccessKeyIdOf(const std::string& user, const std::string& secret) {
   return "DYNA" + ToHex(Sha256Of(user + '/' + secret).substr(0, 16));
+}
+
+UserKeys KeysIn(const Object& login) {
+  UserKeys keys{.current = Held(login, kAwsSecretField),
+                .next = Held(login, kNextKeyField),
+                .rotate_token = kube::AnnotationOf(login, kRotateTokenAnnotation),
+                .switched_at_us = kube::ParseTime(kube::AnnotationOf(login, kRotatedAtAnnotation)).value_or(0)};
+  if (const std::string previous = Held(login, kPreviousKeysField); !previous.empty())
+    boost::split(keys.previous, previous, [](char c) { return c == ' '; });
+  return keys;
+}
+
+void AddKeys(const std::string& user, const UserKeys& keys, Object* data, Object* annotations) {
+  if (!keys.rotate_token.empty()) (*annotations)[kRotateTokenAnnotation] = keys.rotate_token;
+  if (keys.switched_at_us != 0) (*annotations)[kRotatedAtAnnotation] = kube::Time(keys.switched_at_us);
+  if (keys.current.empty()) return;
+  (*data)[kAwsKeyIdField] = Base64Encode(AccessKeyIdOf(user, keys.current));
+  (*data)[kAwsSecretField] = Base64Encode(keys.current);
+  if (!keys.next.empty()) (*data)[kNextKeyField] = Base64Encode(keys.next);
+  if (!keys.previous.empty()) (*data)[kPreviousKeysField] = Base64Encode(fmt::to_string(fmt::join(keys.previous, " ")));
+}
+
+void AddRemark(const std::string& remark, std::string* message) {
+  if (!remark.empty()) *message += (message->empty() ? "" : "; ") + remark;
+}
+
+const char* ReasonOfRefusal(const Error& error) {
+  return error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid";
 }
 
 Object SecretOf(Object metadata, const char* type, Object data) {
@@ -106,9 +140,10 @@ UserReconciler::UserReconciler(kube::RestClient* client, Logger log, NodeAdminOp
 
 Answer<void> UserReconciler::Report(const Object& user, const Verdict& verdict) {
   const std::string secret = LoginSecretName(kube::NameOf(user));
+  Object fields;
+  if (GetsLoginSecret(user)) fields = {{"secret", secret}, {"binding", {{"name", secret}}}};
   return Subject(client_, &DynamoUsers(), user)
-      .Report(verdict.reason == "Ready", verdict.reason, verdict.message,
-              {{"secret", secret}, {"binding", {{"name", secret}}}});
+      .Report(verdict.reason == "Ready", verdict.reason, verdict.message, std::move(fields));
 }
 
 Answer<Object> UserReconciler::OwnSecret(const Object& owner, const std::string& name, const char* field) {
@@ -122,14 +157,22 @@ Answer<Object> UserReconciler::OwnSecret(const Object& owner, const std::string&
 
 // The address is copied to Secrets that the authors of the DynamoUsers can read, so it must be the cluster's own.
 Answer<UserReconciler::Binding> UserReconciler::BindingOf(const Object& cluster) {
-  auto own = OwnSecret(cluster, kube::NameOf(cluster) + "-binding", "uri");
-  if (own && own->empty()) {
-    const Result<ClusterSpec> spec = ParseSpec(cluster);
-    return Binding{{}, "", spec && spec->ClientPorts().contains("dynamodb")};
+  const Result<ClusterSpec> spec = ParseSpec(cluster);
+  Binding binding{.secret = {},
+                  .taken = {},
+                  .name = kube::NameOf(cluster) + "-binding",
+                  .grace_ms = spec.value_or(ClusterSpec()).client_grace_ms};
+  auto own = OwnSecret(cluster, binding.name, "uri");
+  if (!own && own.error().kind != kube::ApiError::Kind::kInvalid) return tl::unexpected(own.error());
+  if (!own) {
+    binding.secret = {{"data", Object{}}};
+    binding.taken = own.error().message;
+    return binding;
   }
-  if (own) return Binding{*own, "", !Held(*own, kAwsEndpointField).empty()};
-  if (own.error().kind != kube::ApiError::Kind::kInvalid) return tl::unexpected(own.error());
-  return Binding{{{"data", Object{}}}, own.error().message};
+  binding.has_tables =
+      own->empty() ? spec && spec->ClientPorts().contains("dynamodb") : !Held(*own, kAwsEndpointField).empty();
+  binding.secret = *std::move(own);
+  return binding;
 }
 
 // The password is copied to a Secret that the author of the DynamoUser can read. So a Secret must allow that.
@@ -166,8 +209,47 @@ Answer<UserReconciler::Password> UserReconciler::PasswordOf(const Object& user, 
   return Password{current, {"SecretMissing", fmt::format("the Secret {} has no password in {}{}", name, key, stays)}};
 }
 
+Answer<UserReconciler::Keys> UserReconciler::RetirePreviousKeys(const Object& user, const Binding& binding,
+                                                                UserKeys keys) {
+  if (keys.previous.empty()) return Keys{std::move(keys)};
+  // The operator does not see the clients that have a copy of the Secret.
+  const WallMicros earliest_us = keys.switched_at_us + 1000 * binding.grace_ms;
+  if (client_->clock()->Wall() < earliest_us)
+    return Keys{std::move(keys), "the previous access key stays valid at least until " + kube::Time(earliest_us)};
+  const auto pods = kube::LiveReader(client_).List(kube::Pods(), kube::NamespaceOf(user), "");
+  if (!pods) return tl::unexpected(pods.error());
+  std::vector<std::string> secrets{LoginSecretName(kube::NameOf(user))};
+  if (kube::NameOf(user) == secrets_folder::kFirstUser) secrets.push_back(binding.name);
+  const std::vector<std::string> old = PodsStartedBefore(keys.switched_at_us, secrets, pods->items);
+  if (old.empty()) {
+    keys.previous.clear();
+    return Keys{std::move(keys)};
+  }
+  return Keys{std::move(keys),
+              fmt::format("the previous access key stays valid for {} from before the rotation, such as {}",
+                          CountText(old.size(), "pod"), old.front())};
+}
+
+Answer<UserReconciler::Keys> UserReconciler::KeysOf(const Object& user, const Object& login, const Binding& binding,
+                                                    const Password& password) {
+  UserKeys keys = KeysIn(login);
+  std::string token = StringAt(user, "spec.rotateToken");
+  if (keys.current.empty() && !binding.has_tables) return Keys{{.rotate_token = std::move(token)}};
+  // Both are in one Secret, so they leak together.
+  if (keys.current.empty() || password.text != Held(login, "password"))
+    return Keys{{.current = DrawSecret(), .rotate_token = std::move(token)}};
+  if (!token.empty() && token != keys.rotate_token) {
+    keys.BeginRotation(std::move(token), DrawSecret());
+  } else if (!keys.next.empty() && IsReadyAsItIs(user)) {
+    // The new token has changed the generation, which is Ready only once the nodes have the next key.
+    keys.SwitchToNext(client_->clock()->Wall());
+    return Keys{std::move(keys), "the previous access key stays valid for now"};
+  }
+  return RetirePreviousKeys(user, binding, std::move(keys));
+}
+
 Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& before, const Binding& binding,
-                                          const Password& password) {
+                                          const Password& password, const UserKeys& keys) {
   Object data{{"username", Base64Encode(kube::NameOf(user))}, {"password", Base64Encode(password.text)}};
   // A cluster has no binding until its ring is formed. The earlier address stays for so long.
   const Object& address = binding.secret.empty() ? before : binding.secret;
@@ -175,12 +257,8 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
                             kAwsStreamsEndpointField, "AWS_REGION", "AWS_DEFAULT_REGION"}) {
     if (const std::string value = Held(address, field); !value.empty()) data[field] = Base64Encode(value);
   }
-  if (std::string secret = Held(before, kAwsSecretField); !secret.empty() || binding.has_tables) {
-    // Both are in one Secret, so they leak together.
-    if (secret.empty() || password.text != Held(before, "password")) secret = DrawAccessKey().secret;
-    data[kAwsKeyIdField] = Base64Encode(AccessKeyIdOf(kube::NameOf(user), secret));
-    data[kAwsSecretField] = Base64Encode(secret);
-  }
+  Object annotations;
+  AddKeys(kube::NameOf(user), keys, &data, &annotations);
   const kube::json::value* had = kube::Find(before, "data");
   if (had != nullptr && *had == kube::json::value(data) && IsOwner(user, before)) return before;
   Object login = SecretOf({{"name", LoginSecretName(kube::NameOf(user))},
@@ -189,8 +267,23 @@ Answer<Object> UserReconciler::WriteLogin(const Object& user, const Object& befo
                            {"ownerReferences", OwnedBy(user, DynamoUsers())}},
                           "servicebinding.io/dynamo", std::move(data));
   const std::string source = password.source.empty() ? kube::AnnotationOf(before, kSourceAnnotation) : password.source;
-  if (!source.empty()) login["metadata"].get_object()["annotations"] = Object{{kSourceAnnotation, source}};
+  if (!source.empty()) annotations[kSourceAnnotation] = source;
+  if (!annotations.empty()) login["metadata"].get_object()["annotations"] = std::move(annotations);
   return client_->Apply(kube::Secrets(), login);
+}
+
+UserReconciler::Verdict UserReconciler::AdmitWithoutSecret(UserEntry entry, UserTable* table) {
+  const UserEntry* const known = table->Find(entry.name);
+  const bool login_changed = known == nullptr || !known->password_hash.empty();
+  const Status taken = table->Set(entry);
+  if (taken) return {.login_changed = login_changed};
+  Verdict refusal{ReasonOfRefusal(taken.error()), taken.error().message};
+  if (known == nullptr) return refusal;
+  // The password and the keys of a deleted Secret end all the same.
+  entry.grants = known->grants;
+  entry.limits = known->limits;
+  if (table->Set(std::move(entry))) refusal.message += "; the earlier grants stay";
+  return refusal;
 }
 
 Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const Binding& binding,
@@ -198,43 +291,50 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
                                                       Duration* hash_time_left) {
   const std::string name = kube::NameOf(user);
   const UserEntry* const last = table->Find(name);
-  const auto grants = GrantsForNodes(kube::ArrayAt(user, "spec.grants"));
-  const Object limits = LimitsForNodes(user);
+  UserEntry entry{name, "", GrantsForNodes(kube::ArrayAt(user, "spec.grants")), kube::UidOf(user), ""};
+  entry.limits = LimitsForNodes(user);
+  if (last != nullptr) entry.session_secret = last->session_secret;
+  entry.SetServiceAccounts(ServiceAccountsOf(user));
 
-  // Grants can be withdrawn also while the password or the Secret cannot be had.
+  // Grants and service accounts can be withdrawn also while the password or the Secret cannot be had.
   if (last != nullptr) {
     UserEntry regranted = *last;
-    regranted.grants = grants;
-    if (const Status taken = table->Set(std::move(regranted)); !taken)
+    regranted.grants = entry.grants;
+    regranted.service_accounts = entry.service_accounts;
+    regranted.session_secret = entry.session_secret;
+    if (regranted.password_hash.empty() && regranted.service_accounts.empty()) {
+      table->Remove(name);
+    } else if (const Status taken = table->Set(std::move(regranted)); !taken) {
       log_.Debug("grants_refused user={} error={}", kube::KeyOf(user), Quoted(taken.error().message));
+    }
   }
   auto before = OwnSecret(user, LoginSecretName(name), "username");
   if (!before) return tl::unexpected(before.error());
   if (before->empty() && IsBuiltIn(table->Find(name)))
     before = Object{{"data", FirstLoginOf(Held(inherited, "password"), Held(inherited, kAwsSecretField))}};
+  if (before->empty() && !GetsLoginSecret(user)) return AdmitWithoutSecret(std::move(entry), table);
   const auto password = PasswordOf(user, *before);
   if (!password) return tl::unexpected(password.error());
   if (password->text.empty()) {
     const char* stays = table->Find(name) == nullptr ? "" : "; the earlier password stays";
     return Verdict{password->verdict.reason, password->verdict.message + stays};
   }
-  const auto login = WriteLogin(user, *before, binding, *password);
+  const auto keys = KeysOf(user, *before, binding, *password);
+  if (!keys) return tl::unexpected(keys.error());
+  const auto login = WriteLogin(user, *before, binding, *password, keys->keys);
   if (!login) return tl::unexpected(login.error());
 
   const UserEntry* known = table->Find(name);
-  UserEntry entry{name, "", {}, kube::UidOf(user), kube::UidOf(*login) + "/" + kube::ResourceVersionOf(*login)};
+  entry.login_version = kube::UidOf(*login) + "/" + kube::ResourceVersionOf(*login);
   const bool same_login = known != nullptr && known->login_version == entry.login_version;
   // Nothing keeps the hash of a refused user, so the checks come first, with a stand-in of the same length.
   const PasswordHash stand_in{hash_iterations_, NewSalt(), std::string(32, '\0')};
   entry.password_hash = same_login ? known->password_hash : ToText(stand_in);
-  entry.grants = grants;
-  entry.limits = limits;
-  if (const std::string secret = Held(*login, kAwsSecretField); !secret.empty())
+  for (const std::string& secret : keys->keys.All())
     entry.access_keys.push_back(Object{{"id", AccessKeyIdOf(name, secret)}, {"secret", secret}});
-  const auto refusal = [](const Error& error) {
-    return Verdict{error.code == Errc::kTooLarge ? "TooManyGrants" : "GrantInvalid", error.message};
-  };
-  Verdict verdict{password->verdict.reason, password->verdict.message, !same_login};
+  const auto refusal = [](const Error& error) { return Verdict{ReasonOfRefusal(error), error.message}; };
+  Verdict verdict{password->verdict.reason, password->verdict.message, !same_login, !keys->keys.next.empty()};
+  AddRemark(keys->remark, &verdict.message);
   if (const Status allowed = table->Check(entry); !allowed) {
     verdict = refusal(allowed.error());
     if (known == nullptr) return verdict;
@@ -257,6 +357,31 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   }
   const Status taken = table->Set(std::move(entry));
   return taken ? verdict : refusal(taken.error());
+}
+
+std::string UserReconciler::UpdateTokenIssuer(const Object& cluster, const std::vector<Object>& users,
+                                              UserTable* table) {
+  if (std::ranges::all_of(users, [](const Object& user) { return ServiceAccountsOf(user).empty(); })) return "";
+  auto issuer = ReadTokenIssuer(client_, cluster);
+  const Status taken =
+      issuer ? table->SetTokenIssuer(*std::move(issuer)) : Fail(Errc::kUnavailable, issuer.error().message);
+  if (taken) return "";
+  log_.Warn("token_issuer_unread cluster={} error={}", kube::KeyOf(cluster), Quoted(taken.error().message));
+  return table->has_token_issuer()
+             ? ""
+             : "the operator cannot read the keys with which Kubernetes signs tokens: " + taken.error().message;
+}
+
+Answer<bool> UserReconciler::AreNodesOutdated(const Object& cluster, const std::vector<Object>& users) {
+  const auto is_at_risk = [](const Object& user) { return IsUnknownToEarlierRelease(user) && !IsReadyAsItIs(user); };
+  if (std::ranges::none_of(users, is_at_risk)) return false;
+  if (const Result<ClusterSpec> spec = ParseSpec(cluster); spec && spec->RunsEarlierRelease()) return true;
+  const auto nodes = FindJobNodes(kube::LiveReader(client_), kube::NamespaceOf(cluster), kube::NameOf(cluster));
+  if (!nodes) return tl::unexpected(nodes.error());
+  return std::ranges::any_of(nodes->ready, [this](const NodeView& node) {
+    const auto answer = nodes_.connect(node, nodes_.timeout).GetUnsecuredClients();
+    return !answer && answer.error().code == Errc::kNotFound;
+  });
 }
 
 Answer<Object> UserReconciler::AdmitFirstUser(const Object& cluster, const Object& before,
@@ -333,7 +458,7 @@ Answer<bool> UserReconciler::Readdress(const std::vector<Object>& users, const O
     if (!before || before->empty()) continue;
     any = true;
     if (binding->secret.empty()) continue;
-    const auto written = WriteLogin(user, *before, *binding, {Held(*before, "password")});
+    const auto written = WriteLogin(user, *before, *binding, {Held(*before, "password")}, KeysIn(*before));
     if (!written && !IsRefused(written.error())) return tl::unexpected(written.error());
   }
   return any;
@@ -416,10 +541,22 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
   std::vector<Answer<Verdict>> verdicts;
   verdicts.reserve(users.size());
   Duration hash_time_left = kHashTimeOfAPass;
-  for (const Object& user : users) verdicts.push_back(Admit(user, *binding, *before, &table, &hash_time_left));
+  const Answer<bool> outdated = AreNodesOutdated(*cluster, users);
+  if (!outdated) return fail_all(outdated.error());
+  for (const Object& user : users) {
+    if (*outdated && IsUnknownToEarlierRelease(user)) {
+      verdicts.emplace_back(
+          Verdict{"NodesOutdated",
+                  "serviceAccounts, table and dynamodb.put need version 0.4 on all nodes; the user stays as it was"});
+      continue;
+    }
+    verdicts.push_back(Admit(user, *binding, *before, &table, &hash_time_left));
+  }
+  const std::string issuer_unknown = UpdateTokenIssuer(*cluster, users, &table);
   auto first_login = AdmitFirstUser(*cluster, *before, users, &table);
   if (!first_login) return fail_all(first_login.error());
-  const bool has_new_login = StringAt(*first_login, "password") != StringAt(*before, "data.password");
+  const bool has_new_login = Held({{"data", *first_login}}, "password") != Held(*before, "password") ||
+                             Held({{"data", *first_login}}, kAwsSecretField) != Held(*before, kAwsSecretField);
   if (const auto written = WriteUsers(*cluster, *before, table, *std::move(first_login)); !written)
     return fail_all(written.error());
   if (has_new_login) on_new_first_login_(key);
@@ -447,7 +584,7 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     lag = {binding->taken + ", so the login has no address", kPollMissing, true, "NameTaken"};
 
   Answer<void> result;
-  bool all_ready = true;
+  bool all_ready = true, switches_key = false;
   for (size_t i = 0; i < users.size(); ++i) {
     if (!verdicts[i] && !IsRefused(verdicts[i].error())) {
       result = tl::unexpected(verdicts[i].error());
@@ -458,14 +595,24 @@ NextPass UserReconciler::Pass(const std::string& namespace_, const std::string& 
     const bool waits = is_new(i) && (lag.earlier_files.empty() || !std::ranges::all_of(lag.earlier_files, has_user));
     if (!lag.message.empty() && (waits || (lag.of_all && verdict.reason == "Ready")))
       verdict = {lag.reason, lag.message};
+    if (verdict.reason == "Ready" && !issuer_unknown.empty() && !ServiceAccountsOf(users[i]).empty())
+      verdict = {"IssuerUnknown", issuer_unknown};
+    const MissingAddress missing =
+        verdict.reason == "Ready" ? MissingAddress::kIsCreated : MissingAddress::kStaysMissing;
+    const auto obstacle = WriteAddresses(client_, users[i], binding->secret, missing);
+    if (!obstacle) result = tl::unexpected(obstacle.error());
+    if (!obstacle && !IsReadyAsItIs(users[i]) && verdict.reason == "Ready")
+      verdict = {"AddressNotWritten", obstacle.error().message};
+    if (obstacle && *obstacle && verdict.reason == "Ready") verdict = {(*obstacle)->reason, (*obstacle)->message};
     if (verdict.reason == "Ready") {
       for (const std::string& doubt : DoubtsAbout(kube::ArrayAt(users[i], "spec.grants"), ring ? &*ring : nullptr))
-        verdict.message += (verdict.message.empty() ? "" : "; ") + doubt;
+        AddRemark(doubt, &verdict.message);
     }
+    switches_key |= verdict.has_next_key && verdict.reason == "Ready";
     all_ready &= verdict.reason == "Ready";
     if (auto told = Report(users[i], verdict); !told) result = std::move(told);
   }
-  if (hash_time_left <= Duration(0)) return After(result, Duration(0));
+  if (hash_time_left <= Duration(0) || switches_key) return After(result, Duration(0));
   return After(result, all_ready ? kPollUsers : lag.poll);
 }
 

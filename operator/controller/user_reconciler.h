@@ -1,4 +1,5 @@
-// Writes the users of a cluster from its DynamoUsers, and for each user a Secret to log in with.
+// Writes the users of a cluster from its DynamoUsers, and for each user a Secret to log in with, or the address for
+// its service accounts.
 //
 // A user leaves the nodes' file only when its resource is deleted. After any fault it keeps what it had, and no fault
 // of one user holds up another. A new or changed user is Ready once the nodes have read a file with it, and no user is
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "common/users/password.h"
+#include "operator/cluster/key_rotation.h"
 #include "operator/cluster/recent_user_files.h"
 #include "operator/cluster/spec/user_spec.h"
 #include "operator/controller/job_nodes.h"
@@ -42,11 +44,16 @@ class UserReconciler final : public kube::Reconciler {
   struct Verdict {
     std::string reason = "Ready", message = {};
     bool login_changed = false;
+    bool has_next_key = false;  // A rotation goes on once the user is Ready.
   };
   struct Password {
     std::string text;  // Empty: the user has none yet.
     Verdict verdict = {};
     std::string source = {};  // The Secret and the key that a new password is from.
+  };
+  struct Keys {
+    UserKeys keys;
+    std::string remark = {};  // Says until when the previous ones stay.
   };
   // Why the nodes may lack the users, and when to ask again.
   struct Lag {
@@ -61,6 +68,8 @@ class UserReconciler final : public kube::Reconciler {
     kube::Object secret;      // Empty: the cluster has none yet.
     std::string taken;        // Why `secret` has no address; empty: it is the cluster's.
     bool has_tables = false;  // The cluster has the port for DynamoDB clients, or will have it once it is formed.
+    std::string name = {};    // Of the Secret.
+    int64_t grace_ms = 0;     // That clients get to take up a change.
   };
 
   NextPass Pass(const std::string& namespace_, const std::string& name);
@@ -68,15 +77,25 @@ class UserReconciler final : public kube::Reconciler {
   // `inherited`: a Secret whose password and access key the user keeps, if it has no Secret of its own yet.
   kube::Answer<Verdict> Admit(const kube::Object& user, const Binding& binding, const kube::Object& inherited,
                               UserTable* table, Duration* hash_time_left);
+  // For a user that has only service accounts. `entry` has its name, grants, limits and accounts.
+  static Verdict AdmitWithoutSecret(UserEntry entry, UserTable* table);
+  // Call it after Admit, and before the file is written. Returns why no token can be checked; empty: they can.
+  std::string UpdateTokenIssuer(const kube::Object& cluster, const std::vector<kube::Object>& users, UserTable* table);
+  // Whether a node would refuse the file if a new or changed user came into it.
+  kube::Answer<bool> AreNodesOutdated(const kube::Object& cluster, const std::vector<kube::Object>& users);
   // Call it after Admit. Returns the fields of the login of `app` for the Secret of users, which was `before`; empty:
   // the cluster offers none.
   kube::Answer<kube::Object> AdmitFirstUser(const kube::Object& cluster, const kube::Object& before,
                                             const std::vector<kube::Object>& users, UserTable* table);
   // `login`: the user's Secret, whose password stays if the wanted one cannot be had.
   kube::Answer<Password> PasswordOf(const kube::Object& user, const kube::Object& login);
+  // Takes the next step of a rotation.
+  kube::Answer<Keys> KeysOf(const kube::Object& user, const kube::Object& login, const Binding& binding,
+                            const Password& password);
+  kube::Answer<Keys> RetirePreviousKeys(const kube::Object& user, const Binding& binding, UserKeys keys);
   // The Secret that the user's application mounts; created or brought up to date.
   kube::Answer<kube::Object> WriteLogin(const kube::Object& user, const kube::Object& before, const Binding& binding,
-                                        const Password& password);
+                                        const Password& password, const UserKeys& keys);
   kube::Answer<void> WriteUsers(const kube::Object& cluster, const kube::Object& before, const UserTable& table,
                                 kube::Object first_login);
   // The Secret, or an empty object. kInvalid: it is not the owner's.

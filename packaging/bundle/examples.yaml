@@ -33,6 +33,15 @@ metadata: {name: carts}
 spec: {cluster: demo, url: "s3://backups/demo", type: sets, bucket: carts}
 ---
 apiVersion: dynamo.internal/v1alpha1
+kind: DynamoTable
+metadata: {name: orders}
+spec:
+  cluster: demo
+  attributeDefinitions: [{attributeName: id, attributeType: S}]
+  keySchema: [{attributeName: id, keyType: HASH}]
+  streamSpecification: {streamEnabled: true, streamViewType: NEW_IMAGE}
+---
+apiVersion: dynamo.internal/v1alpha1
 kind: DynamoTrigger
 metadata: {name: mail}
 spec: {cluster: demo, table: orders, url: "http://mail/", startingPosition: LATEST}

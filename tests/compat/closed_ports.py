@@ -39,7 +39,7 @@ def ask_admin(path: str, headers: Mapping[str, str] | None = None, method: str =
 def admin_routes() -> list[str]:
     """The node lists them for a path that it does not know."""
     routes = re.findall(r" (/\S+)", json.loads(ask_admin("/unknown")[1])["error"])
-    examples = {"{id}": "x", "{node}": "*", "{resource}": "ping", "{name}": bound_clients.TABLE}
+    examples = {"{id}": "x", "{node}": "*", "{resource}": "ping", "{name}": bound_clients.TABLE, "{operation}": "ListTables"}
     return [re.sub(r"{\w+}", lambda found: examples[found[0]], route) for route in routes]
 
 

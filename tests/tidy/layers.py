@@ -55,7 +55,7 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     "node/adapter": _ADAPTER_USES,
     **_rows("node/adapter", _ADAPTER_USES, "loop", "backup host tcp", "rocksdb"),
     "node/api": ("node/api/net",) + _API_USES,
-    **_rows("node/api", ("node/api/api_env.h",) + _API_USES, "net", "auth http usage", "dynamodb redis riak", "admin"),
+    **_rows("node/api", ("node/api/api_env.h",) + _API_USES, "audit net", "auth http usage", "dynamodb redis riak", "admin"),
     "node": ("node", "common"),  # main.cc, node.cc and config.cc connect everything.
     # The operator's decisions need no network; its actions need both clients.
     "operator/certificates": ("operator/certificates", "common/tls") + _BASE,
@@ -73,6 +73,7 @@ LIBRARY_LAYERS: tuple[tuple[str, tuple[str, ...], str], ...] = (
     ("boost/beast/http", ("node/api", "common/status", "tests"), "Beast is for the servers of HTTP; clients use common/http"),
     ("boost/beast", ("node/api", "common/status", "tools", "tests"), "HTTP belongs to node/api and to the pages of common/status"),
     ("cctz/", ("common/base", "operator/cluster"), "common/base/rfc3339.h parses times; only schedules have time zones"),
+    ("cjose/", ("common/users",), "common/users/token_issuer.h checks tokens"),
     ("curl/", ("common/http",), "common/http wraps libcurl"),
     ("httplib.h", ("operator", "tests"), "cpp-httplib blocks a thread per connection: only for the check of the operator's own pages"),
     ("pugixml", ("common/s3",), "only the answers of AWS are XML"),

@@ -45,7 +45,7 @@ spec:
               required: [cluster]
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
-                - {rule: "size(dyn(self)) == 1 + (has(self.passwordSecret) ? 1 : 0) + (has(self.grants) ? 1 : 0) + (has(self.limits) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, passwordSecret, grants and limits"}
+                - {rule: "size(dyn(self)) == 1 + (has(self.passwordSecret) ? 1 : 0) + (has(self.grants) ? 1 : 0) + (has(self.limits) ? 1 : 0) + (has(self.serviceAccounts) ? 1 : 0) + (has(self.rotateToken) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, passwordSecret, serviceAccounts, rotateToken, grants and limits"}
                 - {rule: "self.cluster == oldSelf.cluster", message: cluster cannot be changed}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
@@ -59,25 +59,44 @@ spec:
                   properties:
                     name: {type: string, minLength: 1, maxLength: 253, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: "Name of the Secret, which needs the label dynamo.internal/password=true."}
                     key: {type: string, minLength: 1, maxLength: 253, default: password, description: Key in the Secret.}
+                serviceAccounts:
+                  type: array
+                  minItems: 1
+                  maxItems: 100
+                  description: "Their pods log in as this user with their tokens; see docs/applications.md. Unless passwordSecret is set, the operator makes no Secret for such a user."
+                  items:
+                    type: object
+                    description: "A ServiceAccount with the annotation dynamo.internal/user: NAMESPACE/USER."
+                    required: [name]
+                    x-kubernetes-preserve-unknown-fields: true
+                    x-kubernetes-validations:
+                      - {rule: "size(dyn(self)) == 1 + (has(self.__namespace__) ? 1 : 0)", message: "a field is unknown or has no value; the fields are name and namespace"}
+                    properties:
+                      name: {type: string, minLength: 1, maxLength: 246, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the ServiceAccount.}
+                      namespace: {type: string, minLength: 1, maxLength: 63, pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", description: "Its namespace. If not set, that of the DynamoUser."}
+                rotateToken: {type: string, minLength: 1, maxLength: 253, description: "A new value replaces the access key. The previous key stays valid until the pods have the new one."}
                 grants:
                   type: array
                   maxItems: 100
                   description: "What the user may do; see docs/reference/security.md. Without grants: ping, and read /stats."
                   # kubectl drops a field that has no value. Stored grants stay valid until the list changes.
                   x-kubernetes-validations:
-                    - rule: "self.all(g, has(g.type) && (g.type == '*' ? !has(g.bucket) || g.bucket == '*' : has(g.bucket))) || (oldSelf.hasValue() && self == oldSelf.value())"
+                    - rule: "self.all(g, has(g.table) || has(g.type) && (g.type == '*' ? !has(g.bucket) || g.bucket == '*' : has(g.bucket))) || (oldSelf.hasValue() && self == oldSelf.value())"
                       optionalOldSelf: true
-                      message: 'each grant needs a type and a bucket; write bucket: "*" for all buckets of the type, or only type: "*" for all types'
+                      message: 'each grant needs a type and a bucket, or a table; write bucket: "*" for all buckets of the type, or only type: "*" for all types'
                   items:
                     type: object
-                    description: Permissions on a bucket type or bucket.
+                    description: Permissions on tables, a bucket type or a bucket.
                     required: [permissions]
                     x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-validations:
-                      - {rule: "size(dyn(self)) == 1 + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0)", message: "a field is unknown or has no value; the fields are permissions, type and bucket"}
+                      - {rule: "size(dyn(self)) == 1 + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.table) ? 1 : 0)", message: "a field is unknown or has no value; the fields are permissions, table, type and bucket"}
+                      - {rule: "!has(self.table) || !has(self.type)", message: "table stands alone, without type and bucket"}
+                      - {rule: "!has(self.table) || self.permissions.all(p, p.startsWith('dynamodb.'))", message: a table takes only the dynamodb permissions}
                       - {rule: "!has(self.bucket) || has(self.type)", message: a bucket needs its type}
                     properties:
-                      permissions: {type: array, minItems: 1, maxItems: 20, items: {type: string, enum: [riak_kv.get, riak_kv.put, riak_kv.delete, riak_kv.list_keys, riak_kv.list_buckets, riak_kv.get_preflist, riak_core.get_bucket, riak_core.set_bucket, riak_core.get_bucket_type, riak_core.set_bucket_type, dynamodb.read, dynamodb.write, dynamodb.manage, dynamodb.replicate]}, description: "Such as riak_kv.get, riak_kv.put and riak_kv.delete."}
+                      permissions: {type: array, minItems: 1, maxItems: 20, items: {type: string, enum: [riak_kv.get, riak_kv.put, riak_kv.delete, riak_kv.list_keys, riak_kv.list_buckets, riak_kv.get_preflist, riak_core.get_bucket, riak_core.set_bucket, riak_core.get_bucket_type, riak_core.set_bucket_type, dynamodb.read, dynamodb.put, dynamodb.write, dynamodb.manage, dynamodb.replicate]}, description: "Such as dynamodb.read, dynamodb.put or riak_kv.get."}
+                      table: {type: string, maxLength: 256, pattern: "^([-_.A-Za-z0-9]{3,255}|[-_.A-Za-z0-9]*[*])$", description: 'Name of a table, or a prefix with * at its end, such as "shop-*".'}
                       type: {type: string, minLength: 1, maxLength: 1000, description: 'Bucket type, or "*" for all.'}
                       bucket: {type: string, minLength: 1, maxLength: 10000, description: 'Bucket, or "*" for the type and all its buckets.'}
                 limits:

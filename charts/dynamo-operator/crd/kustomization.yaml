@@ -1,4 +1,4 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [dynamoclusters.yaml, dynamobackups.yaml, dynamobackupschedules.yaml, dynamorestores.yaml,
-            dynamousers.yaml, dynamobuckettypes.yaml, dynamotriggers.yaml]
+            dynamousers.yaml, dynamobuckettypes.yaml, dynamotables.yaml, dynamotriggers.yaml]

@@ -7,7 +7,7 @@ metadata:
   labels: {app.kubernetes.io/name: dynamo-operator, rbac.authorization.k8s.io/aggregate-to-view: "true"}
 rules:
   - apiGroups: [dynamo.internal]
-    resources: [dynamoclusters, dynamoclusters/scale, dynamobackups, dynamobackupschedules, dynamorestores, dynamousers, dynamobuckettypes, dynamotriggers]
+    resources: [dynamoclusters, dynamoclusters/scale, dynamobackups, dynamobackupschedules, dynamorestores, dynamousers, dynamobuckettypes, dynamotables, dynamotriggers]
     verbs: [get, list, watch]
 ---
 # edit may already create pods, run commands in them and read all Secrets of its namespace, so no kind gives it more.
@@ -19,5 +19,5 @@ metadata:
   labels: {app.kubernetes.io/name: dynamo-operator, rbac.authorization.k8s.io/aggregate-to-edit: "true"}
 rules:
   - apiGroups: [dynamo.internal]
-    resources: [dynamoclusters, dynamoclusters/scale, dynamobackups, dynamobackupschedules, dynamorestores, dynamousers, dynamobuckettypes, dynamotriggers]
+    resources: [dynamoclusters, dynamoclusters/scale, dynamobackups, dynamobackupschedules, dynamorestores, dynamousers, dynamobuckettypes, dynamotables, dynamotriggers]
     verbs: [create, update, patch, delete, deletecollection]

@@ -5,6 +5,7 @@
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
+#include <cstdio>
 #include <memory>
 
 namespace dynamo {
@@ -34,6 +35,10 @@ std::string OneLine(std::string_view text) {
     }
   }
   return out;
+}
+
+bool WriteToStderr(std::string_view lines) {
+  return std::fwrite(lines.data(), 1, lines.size(), stderr) == lines.size();
 }
 
 Logger MakeStderrLog(LogLevel least) {

@@ -13,6 +13,7 @@
 #include "common/admin/metrics_text.h"
 #include "common/admin/reserved_types.h"
 #include "common/base/text.h"
+#include "node/api/admin/admin_audit.h"
 #include "node/api/admin/admin_backups.h"
 #include "node/api/admin/admin_convert.h"
 #include "node/api/admin/admin_gate.h"
@@ -47,6 +48,7 @@ constexpr std::string_view kOperationsPath = "/operations/";
 constexpr std::string_view kNodesPath = "/nodes/";
 constexpr std::string_view kExportsPath = "/exports/";
 constexpr std::string_view kTablesPath = "/tables/";
+constexpr std::string_view kTableOperationsPath = "/table-operations/";
 constexpr std::string_view kClientPath = "/client/";
 constexpr std::string_view kByNamePath = "/by-name/";
 constexpr std::string_view kUsagePath = "/usage";
@@ -144,7 +146,8 @@ Status AsForHttpPort(HttpRequest* request) {
 
 }  // namespace
 
-Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request) {
+Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request,
+                                     std::string administrator) {
   const bool for_client = std::string_view(request.target()).starts_with(kClientPath);
   if (for_client || !ReadsOnly(request.method())) {
     if (auto refusal = RefuseCrossSiteRequest(request)) co_return std::move(*refusal);
@@ -152,12 +155,34 @@ Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, Htt
   if (for_client && clients != nullptr) {
     co_return co_await AnswerClient(std::move(connection), clients, std::move(request));
   }
+  if (IsAdminChange(request)) {
+    const std::string address = connection->stream().ClientAddress();
+    const uint64_t request_id = sources_.audit != nullptr ? sources_.audit->NewRequestId() : 0;
+    HttpResponse response = co_await AnswerChange(
+        std::move(request), {.api = "admin", .client = address, .user = administrator, .request_id = request_id});
+    if (sources_.audit != nullptr) response.set(kAdminRequestIdHeader, fmt::format("{:016X}", request_id));
+    co_return response;
+  }
   if (IsCostlyOpenPage(request.target()) && !co_await open_pages_.AwaitTurn(connection->stream().get_executor()))
     co_return ErrorResponse({Errc::kOverloaded, "overload: too many requests for the metrics or the console at once"});
   HttpResponse response = co_await Answer(std::move(request));
   // A shared cache would show an old state, and does not know that Admin-Authorization is a credential.
   if (response.count(beast_http::field::cache_control) == 0)
     response.set(beast_http::field::cache_control, "private, no-cache");
+  co_return response;
+}
+
+Async<HttpResponse> AdminApi::AnswerChange(HttpRequest request, Requester requester) {
+  if (const std::string_view path = PathIn(request.target());
+      path.starts_with(kTableOperationsPath) && sources_.administer_table) {
+    // The operation has the lines that it has at the DynamoDB port.
+    const Result<std::string> answer = co_await sources_.administer_table(
+        std::string(path.substr(kTableOperationsPath.size())), std::move(request.body()), requester);
+    co_return answer ? JsonResponse(HttpStatus::ok, *answer + "\n") : JsonError(answer.error());
+  }
+  const AuditedChange change = AuditAdminChange(sources_.audit, requester, request);
+  HttpResponse response = co_await Answer(std::move(request));
+  change.End(AuditOutcomeOf(response));
   co_return response;
 }
 
@@ -179,7 +204,7 @@ Async<HttpAnswer> AdminApi::AnswerClient(std::shared_ptr<Connection> connection,
   } else if (path == kUsagePath) {
     answer = co_await Usage(ParseTarget(request.target()), std::move(user));
   } else {
-    answer = co_await sources_.read_tables(std::move(request), std::move(user));
+    answer = co_await sources_.read_tables(std::move(request), std::move(user), connection->stream().ClientAddress());
   }
   // An object may be a page with scripts, which must not run as part of the console.
   answer.response.set("Content-Security-Policy", "default-src 'none'; sandbox");
@@ -375,7 +400,8 @@ HttpResponse AdminApi::AnswerRead(const std::string& path) {
       {Errc::kNotFound,
        "no such resource: available are /healthz /readyz /metrics /identity /topology /members /hints /disk /figures "
        "/locate /safety /roots /plan /backups /operations /operations/{id} /nodes/{node}/{resource} /client/{resource} "
-       "/backup-log /exports /exports/{id} /sites /tables /tables/{name} /usage /clients /findings /console"});
+       "/backup-log /exports /exports/{id} /sites /tables /tables/{name} /table-operations/{operation} /usage /clients "
+       "/findings /console"});
 }
 
 // The topology can be large, and is asked for often while partitions move: see If-None-Match.

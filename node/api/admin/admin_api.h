@@ -17,6 +17,7 @@
 #include "node/api/admin/admin_auth.h"
 #include "node/api/admin/checkup.h"
 #include "node/api/admin/statistics_history.h"
+#include "node/api/audit/audit_trail.h"
 #include "node/api/http/http_server.h"
 #include "node/api/net/pacer.h"
 #include "node/api/riak/http/http_api.h"
@@ -49,7 +50,7 @@ class AdminApi {
     std::string pod_namespace = {};  // Empty: unknown.
     // As DynamodbApi::Describe and AnswerConsole; for /tables and /client/dynamodb.
     std::function<Async<Result<std::string>>(std::string)> describe_table = {};
-    std::function<Async<HttpResponse>(HttpRequest, std::shared_ptr<const User>)> read_tables = {};
+    std::function<Async<HttpResponse>(HttpRequest, std::shared_ptr<const User>, std::string)> read_tables = {};
     SiteHandler* sites = nullptr;
     usage::NodeUsage* usage = nullptr;
     std::function<Result<Bytes>(std::string_view)> keep_limits = {};  // As usage::RateLimits::Answer.
@@ -62,6 +63,9 @@ class AdminApi {
     // As in dynamodb/recovery/export_orders.h; for /exports.
     std::function<Async<Result<admin::Export>>(admin::ExportOrder)> start_export = {};
     std::function<Async<Result<admin::Export>>(std::string)> load_export = {};
+    // As DynamodbApi::Administer; for /table-operations.
+    std::function<Async<Result<std::string>>(std::string, std::string, Requester)> administer_table = {};
+    AuditTrail* audit = nullptr;  // nullptr: the audit is off.
   };
   explicit AdminApi(Sources sources)
       : handler_(sources.handler), backups_(sources.backups), sources_(std::move(sources)) {}
@@ -70,7 +74,8 @@ class AdminApi {
   // Like Answer, for a request that has passed the AdminGate. Also answers /client/PATH,
   // as the HTTP port answers PATH, with the user's credentials from the header Client-Authorization; and
   // /client/by-name/RESOURCE: see TargetByNames. `clients` is of the connection; nullptr: there is no /client/.
-  Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request);
+  Async<HttpAnswer> AnswerOn(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request,
+                             std::string administrator = {});
   // Answers a call that another member passes on: see AdminHandler::SetAdminApi.
   Async<AdminReply> AnswerMember(AdminCall call);
   // Makes /readyz report that the node is not ready.
@@ -79,6 +84,8 @@ class AdminApi {
  private:
   HttpResponse AnswerRead(const std::string& path);
   Async<HttpAnswer> AnswerClient(std::shared_ptr<Connection> connection, HttpApi* clients, HttpRequest request);
+  // Audits the request. The texts of `requester` outlive the call.
+  Async<HttpResponse> AnswerChange(HttpRequest request, Requester requester);
   // Of all members. `user`: nullptr if the reader is none.
   Async<HttpResponse> Usage(HttpRoute route, std::shared_ptr<const User> user);
   // An empty name lists all tables.

@@ -1,5 +1,6 @@
 #include "node/api/admin/admin_gate.h"
 
+#include "node/api/audit/audit_trail.h"
 #include "node/api/riak/http/http_auth.h"
 
 namespace dynamo {
@@ -28,17 +29,30 @@ Async<std::optional<HttpResponse>> AdminGate::RefuseUser(const HttpRequest& head
   const auto refusal = co_await RefuseLogin(env_, connection_.get(), login, HttpPort::kAdmin);
   if (refusal && refusal->result() != HttpStatus::unauthorized) co_return refusal;
   const auto user = refusal ? nullptr : UserOfLogin(*env_->auth, *connection_->http_login());
-  if (user == nullptr || !user->MayAll()) co_return NoAdministrator();
-  co_return std::nullopt;
+  if (user == nullptr) co_return NoAdministrator();
+  administrator_ = user->name;
+  if (user->MayAll()) co_return std::nullopt;
+  if (env_->audit != nullptr)
+    env_->audit->Record({"admin", connection_->stream().ClientAddress(), user->name}, "Login", "", kAuditDenied);
+  co_return NoAdministrator();
+}
+
+std::optional<HttpResponse> AdminGate::RefuseWithoutToken(const HttpRequest& head) {
+  const ClientStream& stream = connection_->stream();
+  administrator_ = stream.administrator().value_or("token");
+  std::optional<HttpResponse> refusal = auth_->Refuse(head, stream.administrator().has_value());
+  if (refusal && env_->audit != nullptr) env_->audit->RecordFailedLogin({"admin", stream.ClientAddress()});
+  return refusal;
 }
 
 Async<std::optional<HttpResponse>> AdminGate::Refuse(const HttpRequest& head) {
   if (auto refusal = RefuseAwsClient(head)) co_return refusal;
+  administrator_.clear();
   if (NeedsNoCredentials(head)) co_return std::nullopt;
   std::optional<HttpResponse> refusal;
   const char* role = "administrator";
   if (!auth_->IsOpen()) {
-    refusal = auth_->Refuse(head, connection_->stream().is_admin());
+    refusal = RefuseWithoutToken(head);
   } else if (env_->auth != nullptr) {
     refusal = co_await RefuseUser(head);
     role = "user with all grants";

@@ -27,14 +27,18 @@ class AdminGate {
 
   // Before the body is read. nullopt: the request may pass.
   Async<std::optional<HttpResponse>> Refuse(const HttpRequest& head);
+  // Of the request that has passed: "token", the subject of a certificate, or a user. Empty: the port is open.
+  const std::string& administrator() const { return administrator_; }
 
  private:
+  std::optional<HttpResponse> RefuseWithoutToken(const HttpRequest& head);
   Async<std::optional<HttpResponse>> RefuseUser(const HttpRequest& head);
 
   const std::shared_ptr<Connection> connection_;
   AdminAuth* const auth_;
   const ApiEnv* const env_;
   HostCheck host_check_;
+  std::string administrator_;
 };
 
 // After a 401, browsers forget the password that they have for a proxy. So the console gets a 403 that says whose

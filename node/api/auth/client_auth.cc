@@ -1,10 +1,10 @@
 #include "node/api/auth/client_auth.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <utility>
 
-#include "common/base/steady_now.h"
 #include "node/api/net/connection_limits.h"
 #include "node/core/redis/key_name.h"
 
@@ -13,13 +13,21 @@ namespace {
 
 constexpr std::array<const char*, 4> kApiNames = {"http", "pb", "redis", "dynamodb"};
 
+std::string_view NameOfApi(ClientAuth::Api api) { return kApiNames[static_cast<size_t>(api)]; }
+
+std::string_view OperationOf(UserChange::Kind kind) {
+  switch (kind) {
+    case UserChange::Kind::kAdded: return "AddUser";
+    case UserChange::Kind::kChanged: return "ChangeUser";
+    case UserChange::Kind::kRemoved: return "RemoveUser";
+  }
+  return {};
+}
+
 }  // namespace
 
-ClientAuth::ClientAuth(std::unique_ptr<UserReloader> reloader, Options options, Metrics* metrics, Logger log)
-    : reloader_(std::move(reloader)),
-      options_(options),
-      log_(std::move(log)),
-      failure_log_(LogLevel::kWarn, "auth_failed") {
+ClientAuth::ClientAuth(std::unique_ptr<UserReloader> reloader, Options options, Metrics* metrics)
+    : reloader_(std::move(reloader)), options_(options) {
   for (size_t i = 0; i < kApiNames.size(); ++i) {
     const Labels labels = ApiLabels(kApiNames[i]);
     failures_[i] = &metrics->counter("dynamo_auth_failures_total",
@@ -31,9 +39,9 @@ ClientAuth::ClientAuth(std::unique_ptr<UserReloader> reloader, Options options, 
 
 Result<std::unique_ptr<ClientAuth>> ClientAuth::Open(std::string users_file, Options options, Metrics* metrics,
                                                      Logger log) {
-  auto reloader = UserReloader::Open(std::move(users_file), metrics, log);
+  auto reloader = UserReloader::Open(std::move(users_file), metrics, std::move(log));
   if (!reloader) return Fail(std::move(reloader.error()));
-  return std::unique_ptr<ClientAuth>(new ClientAuth(std::move(*reloader), options, metrics, std::move(log)));
+  return std::unique_ptr<ClientAuth>(new ClientAuth(std::move(*reloader), options, metrics));
 }
 
 Async<Result<std::optional<UserIdentity>>> ClientAuth::Authenticate(Scope* scope, Claim claim) {
@@ -42,7 +50,10 @@ Async<Result<std::optional<UserIdentity>>> ClientAuth::Authenticate(Scope* scope
   const auto right = co_await checks_.Check(scope, user != nullptr ? user->password : users->decoy(), claim.password);
   if (!right) co_return Fail(right.error());
   if (user != nullptr && *right) co_return UserIdentity{user->name, user->password};
-  OnFailure(claim.api, claim.client);
+  CountFailure(claim.api);
+  // A name that no user has may be a password in the wrong field.
+  const std::string_view known_name = user != nullptr ? std::string_view(user->name) : "";
+  if (options_.audit != nullptr) options_.audit->RecordFailedLogin({NameOfApi(claim.api), claim.client, known_name});
   co_return std::optional<UserIdentity>();
 }
 
@@ -50,22 +61,10 @@ bool ClientAuth::TakesAsAnonymous(std::string_view name) const {
   return options_.closing && reloader_->users()->Find(name) == nullptr;
 }
 
-void ClientAuth::OnFailure(Api api, std::string_view client) {
-  CountFailure(api);
-  const std::lock_guard lock(mutex_);
-  failure_log_.Failed(log_, SteadyNow(), fmt::format("api={} client={}", kApiNames[static_cast<size_t>(api)], client));
-}
-
 std::shared_ptr<const User> ClientAuth::UserOf(const UserIdentity& identity) const {
   auto users = reloader_->users();
   const User* user = users->Find(identity.name);
   if (user == nullptr || user->password != identity.password) return nullptr;
-  return {std::move(users), user};
-}
-
-std::shared_ptr<const User> ClientAuth::UserOfAccessKey(std::string_view id) const {
-  auto users = reloader_->users();
-  const User* user = users->FindByAccessKey(id);
   return {std::move(users), user};
 }
 
@@ -81,8 +80,8 @@ bool ClientAuth::Allows(const UserIdentity& identity, Permission permission, Gra
   return user != nullptr && user->May(permission, target);
 }
 
-std::optional<std::string> ClientAuth::Deny(Api api, const UserIdentity& identity, Permission permission,
-                                            GrantTarget target) {
+std::optional<std::string> ClientAuth::Deny(Api api, const AskAddress& client, const UserIdentity& identity,
+                                            Permission permission, GrantTarget target) {
   if (Allows(identity, permission, target)) return std::nullopt;
   std::string database_name;
   if (const auto database = redis::DatabaseIn(target.type, target.bucket)) {
@@ -91,16 +90,26 @@ std::optional<std::string> ClientAuth::Deny(Api api, const UserIdentity& identit
     // All users run the stored scripts, so a grant on an ordinary bucket of that name must not open them.
     if (*database != redis::kScriptsDatabase && Allows(identity, permission, target)) return std::nullopt;
   }
-  OnDenied(api, identity.name, permission);
+  CountDenial(api);
+  if (options_.audit != nullptr) {
+    const std::string fields = AuditField("type", target.type) + AuditField("bucket", target.bucket);
+    options_.audit->Record({NameOfApi(api), client(), identity.name}, PermissionName(permission), fields, kAuditDenied);
+  }
   return DenialText(identity.name, permission, target);
 }
 
-void ClientAuth::OnDenied(Api api, std::string_view user, Permission permission) {
-  Of(denials_, api).Add();
-  const std::lock_guard lock(mutex_);
-  denial_log_.Failed(log_, SteadyNow(),
-                     fmt::format("api={} user={} permission={}", kApiNames[static_cast<size_t>(api)], user,
-                                 PermissionName(permission)));
+void ClientAuth::Reload() {
+  const auto before = reloader_->users();
+  reloader_->Reload();
+  const auto after = reloader_->users();
+  if (options_.audit == nullptr || after == before) return;
+  const Requester file{"users-file"};
+  for (const UserChange& change : ChangesBetween(*before, *after)) {
+    const std::string fields =
+        AuditField("name", change.name) + AuditField("changed", fmt::to_string(fmt::join(change.fields, ",")));
+    options_.audit->Record(file, OperationOf(change.kind), fields, kAuditOk);
+  }
+  if (before->token_issuer() != after->token_issuer()) options_.audit->Record(file, "ChangeTokenIssuer", "", kAuditOk);
 }
 
 }  // namespace dynamo

@@ -2,16 +2,16 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 
-#include "common/base/failure_log.h"
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/base/result.h"
 #include "common/users/users_reloader.h"
+#include "node/api/audit/audit_trail.h"
 #include "node/api/auth/password_checks.h"
 
 namespace dynamo {
@@ -33,10 +33,14 @@ class ClientAuth {
     std::string name, password;
   };
 
+  // Returns the address of a client, which may take a system call.
+  using AskAddress = std::function<std::string()>;
+
   struct Options {
     bool allow_plaintext = false;  // Passwords are accepted without TLS.
     // A client that names no known user is served as on a node without users.
     bool closing = false;
+    AuditTrail* audit = nullptr;  // nullptr: the audit is off. It outlives the ClientAuth.
   };
 
   // Fails if the file is invalid. `metrics` outlives this.
@@ -48,45 +52,40 @@ class ClientAuth {
   // Whether a client that gives this name is served without a login.
   bool TakesAsAnonymous(std::string_view name) const;
 
-  // Checks name and password. nullopt: unknown user or wrong password, which is counted and logged. kOverloaded:
+  // Checks name and password. nullopt: unknown user or wrong password, which is counted and audited. kOverloaded:
   // too many checks are running. `scope`: of the calling shard, on which the coroutine resumes.
   Async<Result<std::optional<UserIdentity>>> Authenticate(Scope* scope, Claim claim);
-  // Counts a request without credentials.
+  // Counts a request without valid credentials.
   void CountFailure(Api api) { Of(failures_, api).Add(); }
-  // These two count and log.
-  void OnFailure(Api api, std::string_view client);
-  void OnDenied(Api api, std::string_view user, Permission permission);
+  void CountDenial(Api api) { Of(denials_, api).Add(); }
 
+  // As they are now.
+  std::shared_ptr<const Users> users() const { return reloader_->users(); }
   // nullptr: the user is gone, or has another password.
   std::shared_ptr<const User> UserOf(const UserIdentity& identity) const;
-  // nullptr: no user has that key.
-  std::shared_ptr<const User> UserOfAccessKey(std::string_view id) const;
   bool IsValid(const UserIdentity& user) const;
   // Whether a user may take memory that all clients share, for requests and replies above 64 KiB.
   static bool MayUseSharedMemory(const User& user) { return !user.grants.empty(); }
   bool MayUseSharedMemory(const UserIdentity& user) const;
   bool Allows(const UserIdentity& user, Permission permission, GrantTarget target) const;
-  // nullopt: the user has the permission; otherwise Riak's error message, and the denial is counted.
-  std::optional<std::string> Deny(Api api, const UserIdentity& user, Permission permission, GrantTarget target);
+  // nullopt: the user has the permission; otherwise Riak's error message, and the denial is counted and audited.
+  std::optional<std::string> Deny(Api api, const AskAddress& client, const UserIdentity& user, Permission permission,
+                                  GrantTarget target);
 
-  // Reads the file again. Call it on one thread only.
-  void Reload() { reloader_->Reload(); }
+  // Reads the file again, and audits what has changed. Call it on one thread only.
+  void Reload();
   void Stop() { checks_.Stop(); }
   // For tests.
   uint64_t passwords_computed() const { return checks_.computed(); }
 
  private:
   using Counters = std::array<Counter*, 4>;
-  ClientAuth(std::unique_ptr<UserReloader> reloader, Options options, Metrics* metrics, Logger log);
+  ClientAuth(std::unique_ptr<UserReloader> reloader, Options options, Metrics* metrics);
   static Counter& Of(const Counters& counters, Api api) { return *counters[static_cast<size_t>(api)]; }
 
   std::unique_ptr<UserReloader> reloader_;
   const Options options_;
   PasswordChecks checks_;
-  Logger log_;
-  std::mutex mutex_;
-  FailureLog failure_log_;  // Guarded by the mutex, like the next member.
-  FailureLog denial_log_{LogLevel::kWarn, "user_denied"};
   Counters failures_, denials_;
 };
 

@@ -63,6 +63,15 @@ Async<Status> AwaitMemoryForBody(Request* request, std::string_view body) {
   co_return co_await request->AwaitMemory(tree_bytes + kCopies * body.size());
 }
 
+// A denial has its line already.
+void AuditEnd(const std::optional<AuditedChange>& change, const Answer& answer) {
+  if (!change) return;
+  const std::string_view outcome = answer ? kAuditOk : AuditOutcomeOf(answer.error());
+  if (outcome != kAuditDenied) change->End(outcome);
+}
+
+enum class Access : uint8_t { kReads, kWritesItems, kManages };
+
 }  // namespace
 
 struct Dispatcher::Operation {
@@ -70,7 +79,9 @@ struct Dispatcher::Operation {
   std::span<const ShapeMember> members;
   Async<Answer> (*run)(Request*);
   Reach reach;
-  bool only_reads = false;
+  Access access = Access::kManages;
+
+  bool only_reads() const { return access == Access::kReads; }
 };
 
 Dispatcher::Dispatcher(const ApiEnv* env) : env_(env), parser_({}, ParseOptions()) {
@@ -81,22 +92,22 @@ Dispatcher::Dispatcher(const ApiEnv* env) : env_(env), parser_({}, ParseOptions(
 
 const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
   using enum Reach;
-  constexpr bool kReads = true;
+  using enum Access;
   static constexpr Operation kOfKms{"DescribeKey", {}, DescribeKey, kThisSite, kReads};
   static constexpr Operation kOperations[] = {
       {"GetItem", shapes::kGetItem, GetItem, kItems, kReads},
-      {"PutItem", shapes::kPutItem, ChangeItem, kItems},
-      {"UpdateItem", shapes::kUpdateItem, ChangeItem, kItems},
-      {"DeleteItem", shapes::kDeleteItem, ChangeItem, kItems},
+      {"PutItem", shapes::kPutItem, ChangeItem, kItems, kWritesItems},
+      {"UpdateItem", shapes::kUpdateItem, ChangeItem, kItems, kWritesItems},
+      {"DeleteItem", shapes::kDeleteItem, ChangeItem, kItems, kWritesItems},
       {"Query", shapes::kQuery, ReadItems, kItems, kReads},
       {"Scan", shapes::kScan, ReadItems, kItems, kReads},
       {"BatchGetItem", shapes::kBatchGetItem, BatchGetItem, kItems, kReads},
-      {"BatchWriteItem", shapes::kBatchWriteItem, BatchWriteItem, kItems},
-      {"TransactWriteItems", shapes::kTransactWriteItems, TransactWriteItems, kItems},
+      {"BatchWriteItem", shapes::kBatchWriteItem, BatchWriteItem, kItems, kWritesItems},
+      {"TransactWriteItems", shapes::kTransactWriteItems, TransactWriteItems, kItems, kWritesItems},
       {"TransactGetItems", shapes::kTransactGetItems, TransactGetItems, kItems, kReads},
-      {"ExecuteStatement", shapes::kExecuteStatement, ExecuteStatement, kItems},
-      {"BatchExecuteStatement", shapes::kBatchExecuteStatement, BatchExecuteStatement, kItems},
-      {"ExecuteTransaction", shapes::kExecuteTransaction, ExecuteTransaction, kItems},
+      {"ExecuteStatement", shapes::kExecuteStatement, ExecuteStatement, kItems, kWritesItems},
+      {"BatchExecuteStatement", shapes::kBatchExecuteStatement, BatchExecuteStatement, kItems, kWritesItems},
+      {"ExecuteTransaction", shapes::kExecuteTransaction, ExecuteTransaction, kItems, kWritesItems},
       {"GetRecords", shapes::kGetRecords, GetRecords, kItems, kReads},
       {"GetShardIterator", shapes::kGetShardIterator, GetShardIterator, kItems, kReads},
       {"DescribeStream", shapes::kDescribeStream, DescribeStream, kItems, kReads},
@@ -146,7 +157,12 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
 
 bool Dispatcher::MayOnlyRead(std::string_view target) {
   const Operation* const operation = Find(target);
-  return operation != nullptr && (operation->only_reads || operation->run == ExecuteStatement);
+  return operation != nullptr && (operation->only_reads() || operation->run == ExecuteStatement);
+}
+
+bool Dispatcher::ConcernsNoItems(std::string_view target) {
+  const Operation* const operation = Find(target);
+  return operation != nullptr && operation->reach != Reach::kItems;
 }
 
 Async<Answer> Dispatcher::Serve(std::string_view target, std::string body, const Caller* caller) {
@@ -171,20 +187,21 @@ Async<Bytes> Dispatcher::ServeSite(table::SiteRequest request) {
   const Operation* const operation = Find(target);
   if (operation == nullptr || operation->reach != Reach::kNamedReplica)
     co_return EncodeForOtherSite(Invalid("Another site cannot ask for this operation"));
-  const Caller caller{.only_table = std::move(request.table)};
+  const Caller caller{.only_table = std::move(request.table), .requester = {.api = "site", .client = request.site}};
   co_return EncodeForOtherSite(co_await Serve(target, std::move(request.body), &caller));
 }
 
 Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, const Caller* caller) {
-  MeteredTables tables(*env_, &throughput_, operation->name);
+  ItemAudit items(env_->audit, &caller->requester, operation->name);
+  MeteredTables tables(*env_, &throughput_, &items, operation->name);
   if (caller->user != nullptr) {
-    if (Status admitted = tables.Admit(*caller->user, !operation->only_reads); !admitted)
+    if (Status admitted = tables.Admit(*caller->user, !operation->only_reads()); !admitted)
       co_return Fail(std::move(admitted.error()));
   }
   Request request(env_, &tables, caller, operation->name, operation->members);
   if (body.size() > kSmallRequestBytes) {
     if (Status room = co_await AwaitMemoryForBody(&request, body); !room) {
-      tables.OnError(room.error(), !operation->only_reads, /*table_name=*/"");
+      tables.OnError(room.error(), !operation->only_reads(), /*table_name=*/"");
       co_return Fail(std::move(room.error()));
     }
   }
@@ -196,14 +213,21 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
     co_return Fail(std::move(valid.error()));
   request.body = *parsed;
   request.deadline = env_->tables->NewDeadline();
-  request.only_reads = operation->only_reads;
-  if (operation->reach != Reach::kItems && NamesOtherSite(request)) {
-    if (std::optional<Answer> there = co_await AnswerForOtherSite(&request, operation->reach))
-      co_return *std::move(there);
+  request.only_reads = operation->only_reads();
+  std::optional<AuditedChange> change;
+  if (operation->access == Access::kManages) change = AuditManagement(request);
+  std::optional<Answer> of_other_site;
+  if (operation->reach != Reach::kItems && NamesOtherSite(request))
+    of_other_site = co_await AnswerForOtherSite(&request, operation->reach);
+  if (of_other_site) {
+    AuditEnd(change, *of_other_site);
+    co_return *std::move(of_other_site);
   }
   Answer answer = co_await operation->run(&request);
   if (!answer && co_await request.MayBeOutdated(answer.error().code)) answer = co_await operation->run(&request);
   if (!answer && co_await request.AwaitMissedMemory()) answer = co_await operation->run(&request);
+  AuditEnd(change, answer);
+  if (Status audited = items.Write(); !audited) co_return Fail(std::move(audited.error()));
   if (answer) co_return answer;
   tables.OnError(answer.error(), !request.only_reads, request.table_name());
   if (auto* const exception = std::any_cast<Exception>(&answer.error().detail);

@@ -21,6 +21,8 @@ class Dispatcher {
   Async<Answer> Serve(std::string_view target, std::string body, const Caller* caller);
   // Whether the target is an operation for a caller that only reads.
   static bool MayOnlyRead(std::string_view target);
+  // Whether it is an operation on the definitions of tables.
+  static bool ConcernsNoItems(std::string_view target);
 
  private:
   struct Operation;

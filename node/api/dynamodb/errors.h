@@ -24,6 +24,8 @@ struct Exception {
   std::optional<Throttling> throttling = {};
 };
 
+inline constexpr std::string_view kAccessDenied = "AccessDeniedException";
+
 inline tl::unexpected<Error> Refuse(std::string_view type, std::string message) {
   return Fail({Errc::kUnsupported, std::move(message), Effect::kNone, Exception{type}});
 }

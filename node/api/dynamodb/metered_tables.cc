@@ -43,8 +43,13 @@ uint64_t BytesAtLeast(const table::Written& written) { return uint64_t{std::max(
 
 }  // namespace
 
-MeteredTables::MeteredTables(const ApiEnv& env, Throughput* throughput, std::string_view operation)
-    : tables_(env.tables), throughput_(throughput), account_(env), operation_(operation), began_(env.meter->Now()) {}
+MeteredTables::MeteredTables(const ApiEnv& env, Throughput* throughput, ItemAudit* audit, std::string_view operation)
+    : tables_(env.tables),
+      throughput_(throughput),
+      audit_(audit),
+      account_(env),
+      operation_(operation),
+      began_(env.meter->Now()) {}
 
 void MeteredTables::OnError(const Error& error, bool writes, std::string table_name) {
   if (has_refusal_ || error.code != Errc::kOverloaded) return;
@@ -57,7 +62,9 @@ MeteredTables::Call MeteredTables::BeginWrite(table::TablePtr table, const table
   const double units = factor * table::WriteUnits(bytes);
   throughput_->SpendOnWrite(*table, nullptr, units);
   usage::Target target{usage::kTable, table->definition.name, {}, PartitionKeyOf(*table, write.item)};
-  return {account_.Begin(operation_, /*writes=*/true, std::move(target), bytes), std::move(table), nullptr, units};
+  std::string audit_fields = audit_->FieldsOfWrite(*table, write);
+  return {account_.Begin(operation_, /*writes=*/true, std::move(target), bytes), std::move(table), nullptr, units,
+          std::move(audit_fields)};
 }
 
 MeteredTables::Call MeteredTables::BeginRead(table::TablePtr table, const table::Index* index,
@@ -67,11 +74,18 @@ MeteredTables::Call MeteredTables::BeginRead(table::TablePtr table, const table:
   return {account_.Begin(operation_, /*writes=*/false, std::move(target)), std::move(table), index, units};
 }
 
+MeteredTables::Call MeteredTables::BeginGet(const table::TablePtr& table, std::string_view key, double units) {
+  Call call = BeginRead(table, nullptr, PartitionKeyOf(*table, key), units);
+  call.audit_fields = audit_->FieldsOfGet(*table, key);
+  return call;
+}
+
 void MeteredTables::End(const Call& call, Outcome outcome, uint64_t bytes, double units, double other_units) {
   if (call.table != nullptr && call.counted.writes)
     throughput_->SpendOnWrite(*call.table, nullptr, units - call.paid_units);
   if (call.table != nullptr && !call.counted.writes)
     throughput_->SpendOnRead(*call.table, call.index, units - call.paid_units);
+  if (!call.counted.writes && outcome == Outcome::kAnswered) audit_->Add(call.audit_fields, kAuditOk);
   account_.End(call.counted, outcome, bytes, units + other_units);
 }
 
@@ -115,6 +129,7 @@ Async<Result<table::Written>> MeteredTables::Write(table::TablePtr table, table:
   if (admitted && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
   Result<table::Written> written = admitted.map([] { return table::Written(); });
   if (admitted) written = co_await tables_->Write(std::move(table), std::move(write), deadline);
+  audit_->Add(call.audit_fields, AuditOutcomeOf(written));
   EndWrite(call, written, /*factor=*/1);
   co_return written;
 }
@@ -122,7 +137,7 @@ Async<Result<table::Written>> MeteredTables::Write(table::TablePtr table, table:
 Async<Result<table::Got>> MeteredTables::Get(table::TablePtr table, table::Item key, table::GetItem get,
                                              bool consistent, TimePoint deadline) {
   Result<table::Got> got = throughput_->AdmitRead(*table, nullptr).map([] { return table::Got(); });
-  Call call = BeginRead(table, nullptr, PartitionKeyOf(*table, key), CapacityOfRead(1, consistent));
+  Call call = BeginGet(table, key, CapacityOfRead(1, consistent));
   if (got && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
   if (got) got = co_await tables_->Get(std::move(table), std::move(key), std::move(get), consistent, deadline);
   EndGet(call, got, consistent);
@@ -142,7 +157,7 @@ Async<std::vector<Result<table::Got>>> MeteredTables::GetEach(table::TablePtr ta
   calls.reserve(keys.size());
   for (table::Item& key : keys) {
     items.push_back(throughput_->AdmitRead(*table, nullptr).map([] { return table::Got(); }));
-    calls.push_back(BeginRead(table, nullptr, PartitionKeyOf(*table, key), CapacityOfRead(1, consistent)));
+    calls.push_back(BeginGet(table, key, CapacityOfRead(1, consistent)));
     if (items.back()) admitted.push_back(std::move(key));
   }
   std::vector<Result<table::Got>> read;
@@ -170,6 +185,7 @@ Async<Result<table::ItemPage>> MeteredTables::Read(table::TablePtr table, table:
   Call call =
       BeginRead(table, index, PartitionKeyOf(request.range, index != nullptr ? index->key : table->schema().key),
                 CapacityOfRead(1, consistent));
+  call.audit_fields = audit_->FieldsOfPage(table->definition.name, index);
   if (page && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
   if (page) page = co_await tables_->Read(std::move(table), std::move(request), deadline);
   if (page) {
@@ -196,6 +212,7 @@ Async<Result<table::Transacted>> MeteredTables::Transact(std::vector<table::Tabl
   if (done) co_await BeginTogether(&calls, deadline);
   if (done) done = co_await tables_->Transact(std::move(writes), std::move(token), deadline);
   for (size_t i = 0; i < calls.size(); ++i) {
+    audit_->Add(calls[i].audit_fields, AuditOutcomeOf(done));
     if (!done) {
       Fail(calls[i], done.error());
     } else if (i < done->writes.size()) {
@@ -216,8 +233,7 @@ Async<Result<std::vector<std::optional<table::Got>>>> MeteredTables::GetTogether
   }
   std::vector<Call> calls;
   calls.reserve(gets.size());
-  for (const table::TableGet& get : gets)
-    calls.push_back(BeginRead(get.table, nullptr, PartitionKeyOf(*get.table, get.key), kUnitsInTransaction));
+  for (const table::TableGet& get : gets) calls.push_back(BeginGet(get.table, get.key, kUnitsInTransaction));
   if (items) co_await BeginTogether(&calls, deadline);
   if (items) items = co_await tables_->GetTogether(std::move(gets), bytes_max, deadline);
   for (size_t i = 0; i < calls.size(); ++i) {
@@ -236,6 +252,7 @@ Async<Result<std::vector<std::optional<table::Got>>>> MeteredTables::GetTogether
 Async<Result<table::ShardPage>> MeteredTables::ReadShard(table::ShardCursor cursor, uint32_t limit,
                                                          TimePoint deadline) {
   Call call{account_.Begin(operation_, /*writes=*/false, {usage::kTable, cursor.table})};
+  call.audit_fields = audit_->FieldsOfPage(cursor.table, nullptr);
   if (call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
   Result<table::ShardPage> page = co_await tables_->ReadShard(std::move(cursor), limit, deadline);
   if (page) {

@@ -1,5 +1,5 @@
-// The tables of one request of the DynamoDB API, which count each call on items and streams (usage/meter.h), and
-// refuse those beyond the throughput of a table.
+// The tables of one request of the DynamoDB API, which count each call on items and streams (usage/meter.h), audit
+// it, and refuse those beyond the throughput of a table.
 #pragma once
 
 #include <optional>
@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/api/dynamodb/access/request_audit.h"
 #include "node/api/dynamodb/throughput.h"
 #include "node/api/usage/account.h"
 #include "node/env/handler/table_handler.h"
@@ -16,7 +17,7 @@ namespace dynamo::dynamodb {
 class MeteredTables final : public table::TableHandler {
  public:
   // The pointers outlive this. `operation`: a literal.
-  MeteredTables(const ApiEnv& env, Throughput* throughput, std::string_view operation);
+  MeteredTables(const ApiEnv& env, Throughput* throughput, ItemAudit* audit, std::string_view operation);
 
   // As usage::Account::Admit.
   Status Admit(const User& user, bool writes) { return account_.Admit(&user, {writes}); }
@@ -77,6 +78,7 @@ class MeteredTables final : public table::TableHandler {
     table::TablePtr table = nullptr;  // nullptr: the call consumes no capacity.
     const table::Index* index = nullptr;
     double paid_units = 0;
+    std::string audit_fields = {};  // Empty: the call is not audited.
   };
 
   // The one page of a request. It takes a Read for each range of a SELECT, and begins again if it is too long as JSON.
@@ -88,6 +90,7 @@ class MeteredTables final : public table::TableHandler {
 
   Call BeginWrite(table::TablePtr table, const table::WriteItem& write, uint32_t factor);
   Call BeginRead(table::TablePtr table, const table::Index* index, std::optional<std::string> key, double units);
+  Call BeginGet(const table::TablePtr& table, std::string_view key, double units);
   // `units`: of the table, or of the index that is read. `other_units`: those that are paid for already.
   void End(const Call& call, usage::Outcome outcome, uint64_t bytes = 0, double units = 0, double other_units = 0);
   void Fail(const Call& call, const Error& error);
@@ -99,6 +102,7 @@ class MeteredTables final : public table::TableHandler {
 
   table::TableHandler* tables_;
   Throughput* throughput_;
+  ItemAudit* audit_;
   usage::Account account_;
   std::string_view operation_;
   TimePoint began_;

@@ -23,6 +23,7 @@ Result<table::WriteItem> ReadWrite(std::string_view action, Parameter given, std
 inline bool ReturnsOnFailure(Parameter write) {
   return write["ReturnValuesOnConditionCheckFailure"].text() == "ALL_OLD";
 }
+inline Permission PermissionToWrite(bool deletes) { return deletes ? Permission::kWriteItems : Permission::kPutItems; }
 // Its key or item, and the permission to see what it returns.
 Status CheckWrite(const Request& request, const table::Table& table, const table::WriteItem& write);
 // These two check the call, and take the memory for its answer.

@@ -17,29 +17,39 @@ std::string Request::ArnOf(std::string_view table) const {
 bool Request::MaySee(std::string_view table) const {
   if (!caller->only_table.empty()) return table == caller->only_table;
   const auto has = [&](Permission permission) { return caller->user->May(permission, {kTablesType, table}); };
-  return caller->user == nullptr || has(Permission::kReadItems) || has(Permission::kWriteItems) ||
+  return caller->user == nullptr || has(Permission::kReadItems) || has(Permission::kPutItems) ||
          has(Permission::kManageTable) || has(Permission::kReplicateTable);
 }
 
 WallMicros Request::now() const { return env->redis->CorrectedWallTime(); }
 
 Permission Request::PermissionToCheck(std::string_view table) const {
-  return caller->user != nullptr && caller->user->May(Permission::kWriteItems, {kTablesType, table})
-             ? Permission::kWriteItems
+  return caller->user != nullptr && caller->user->May(Permission::kPutItems, {kTablesType, table})
+             ? Permission::kPutItems
              : Permission::kReadItems;
 }
 
-Status Request::Authorize(Permission permission, std::string_view table) const {
+Status Request::CheckPermission(Permission permission, std::string_view table) const {
   if (caller->only_reads && permission != Permission::kReadItems)
-    return Refuse("AccessDeniedException", "The console and the admin port only read: the statement must be a SELECT");
+    return Refuse(kAccessDenied, "The console and the admin port only read: the statement must be a SELECT");
   if (!caller->only_table.empty() && (table != caller->only_table || permission == Permission::kReplicateTable))
-    return Refuse("AccessDeniedException", "Another site may only read and change the settings of its table");
+    return Refuse(kAccessDenied, "Another site may only read and change the settings of its table");
   if (caller->user == nullptr || caller->user->May(permission, {kTablesType, table})) return {};
-  env->auth->OnDenied(ClientAuth::Api::kDynamodb, caller->user->name, permission);
-  return Refuse("AccessDeniedException",
-                fmt::format("User: {} is not authorized to perform: dynamodb:{} on resource: {} because no grant has "
-                            "the permission {} on the type tables and the bucket {}",
-                            caller->user->name, operation, ArnOf(table), PermissionName(permission), table));
+  env->auth->CountDenial(ClientAuth::Api::kDynamodb);
+  return Refuse(
+      kAccessDenied,
+      fmt::format("User: {} is not authorized to perform: dynamodb:{} on resource: {} because no grant has "
+                  "the permission {}{} on the table {}",
+                  caller->user->name, operation, ArnOf(table),
+                  permission == Permission::kPutItems ? "dynamodb.write or " : "", PermissionName(permission), table));
+}
+
+Status Request::Authorize(Permission permission, std::string_view table) const {
+  Status allowed = CheckPermission(permission, table);
+  if (allowed || env->audit == nullptr) return allowed;
+  const std::string fields = AuditField("table", table) + AuditField("permission", PermissionName(permission));
+  env->audit->Record(caller->requester, operation, fields, kAuditDenied);
+  return allowed;
 }
 
 Async<Result<table::TablePtr>> Request::Open(Permission permission, std::string name_or_arn) {

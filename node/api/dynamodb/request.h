@@ -9,6 +9,8 @@
 
 #include "common/users/users.h"
 #include "node/api/api_env.h"
+#include "node/api/audit/audit_trail.h"
+#include "node/api/dynamodb/access/sessions.h"
 #include "node/api/dynamodb/regions/regions.h"
 #include "node/api/dynamodb/shape.h"
 #include "node/api/net/body_budget.h"
@@ -20,8 +22,10 @@ struct Caller {
   std::shared_ptr<const User> user = nullptr;  // nullptr: everything is allowed.
   std::string region = {};                     // Of the signature. Empty: none.
   std::string host = {};
-  bool only_reads = false;      // Whatever the user may do.
-  std::string only_table = {};  // Not empty: the caller is another site of this table.
+  bool only_reads = false;                           // Whatever the user may do.
+  std::string only_table = {};                       // Not empty: the caller is another site of this table.
+  std::shared_ptr<const Session> session = nullptr;  // nullptr: the credentials are not temporary.
+  Requester requester = {};                          // Its texts outlive the caller.
 };
 
 class Request {
@@ -77,11 +81,11 @@ class Request {
   }
   WallMicros now() const;
 
-  // Each of the four permissions lets a user see a table's definition.
+  // Each permission on a table lets a user see a table's definition.
   bool MaySee(std::string_view table) const;
   // A transaction's condition on an item that it does not change needs either the permission to read or to write.
   Permission PermissionToCheck(std::string_view table) const;
-  // AccessDeniedException.
+  // AccessDeniedException, which is audited.
   Status Authorize(Permission permission, std::string_view table) const;
   // Authorizes the request, and finds the active table, in the cache if possible. kInvalidArgument: the ARN is of
   // another site, and the table here is no replica of that one.
@@ -111,6 +115,8 @@ class Request {
   Status HoldExpression(const table::Expression& expression);
 
  private:
+  Status CheckPermission(Permission permission, std::string_view table) const;
+
   std::vector<table::TablePtr> opened_;
   BodyReservation memory_, json_memory_, path_memory_{env->limits.response_memory};
   size_t memory_bytes_ = 0, path_bytes_ = 0, code_bytes_ = 0, missed_bytes_ = 0;

@@ -13,6 +13,7 @@
 #include <boost/asio/ssl/error.hpp>
 #include <boost/asio/write.hpp>
 
+#include "common/tls/certificate_names.h"
 #include "node/env/peer_name.h"
 
 namespace dynamo {
@@ -85,7 +86,8 @@ Async<bool> ClientStream::Secure(TlsReloader* reloader) {
     co_return false;
   }
   reloader->CountHandshake();
-  is_admin_ = reloader->use() == TlsUse::kAdmin && PeerName(tls_->native_handle(), TlsUse::kAdmin).has_value();
+  if (reloader->use() == TlsUse::kAdmin && PeerName(tls_->native_handle(), TlsUse::kAdmin))
+    administrator_ = SubjectOf(SSL_get0_peer_certificate(tls_->native_handle()));
   co_return true;
 }
 

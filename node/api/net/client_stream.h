@@ -53,8 +53,8 @@ class ClientStream {
   // Sends TLS's close_notify, if TLS is used. Call it before closing the connection, so that the client
   // can tell the end from a truncation attack (RFC 8446, 6.1).
   void SendCloseNotify();
-  // Whether the client has the certificate of an administrator.
-  bool is_admin() const { return is_admin_; }
+  // The subject of the client's certificate. nullopt: it has none of an administrator.
+  const std::optional<std::string>& administrator() const { return administrator_; }
   // The address of the client: "10.0.0.1:4711".
   std::string Client() const;
   // The same without the port.
@@ -71,7 +71,7 @@ class ClientStream {
  private:
   Socket socket_;
   std::unique_ptr<asio::ssl::stream<Socket&>> tls_;
-  bool is_admin_ = false;
+  std::optional<std::string> administrator_;
 };
 
 }  // namespace dynamo

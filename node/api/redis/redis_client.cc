@@ -41,8 +41,8 @@ std::optional<redis::Reply> RedisClient::Refuse(redis::Rights needed, int in_dat
   const std::string bucket = std::to_string(in_database);
   for (const auto& [right, permission] : kPermissionsOfRights) {
     if ((needed & right) == 0) continue;
-    auto denied =
-        env->auth->Deny(ClientAuth::Api::kRedis, *user, permission, {redis::TypeOfDatabase(in_database), bucket});
+    auto denied = env->auth->Deny(ClientAuth::Api::kRedis, [this] { return peer.address; }, *user, permission,
+                                  {redis::TypeOfDatabase(in_database), bucket});
     if (denied) return redis::Reply::Error("NOPERM " + *denied);
   }
   return std::nullopt;
@@ -56,6 +56,13 @@ redis::Rights RedisClient::DeniedIn(int in_database) const {
     if (!user || !env->auth->Allows(*user, permission, {redis::TypeOfDatabase(in_database), bucket})) denied |= right;
   }
   return denied;
+}
+
+AuditedChange RedisClient::AuditChange(std::string operation, std::string fields) const {
+  return {env->audit,
+          {"redis", peer.address, user ? std::string_view(user->name) : ""},
+          std::move(operation),
+          std::move(fields)};
 }
 
 void RedisClient::Reset() {

@@ -111,6 +111,7 @@ struct RedisClient {
   // The error reply, which is counted as a denial; nullopt: the user has these rights.
   std::optional<redis::Reply> Refuse(redis::Rights needed, int in_database) const;
   redis::Rights DeniedIn(int in_database) const;
+  AuditedChange AuditChange(std::string operation, std::string fields) const;
   // 0: the command has changed nothing, so that an earlier write stays the last one.
   void OnWrite(uint32_t stored_copies) { copies = stored_copies == 0 ? copies : stored_copies; }
   void Unwatch() {

@@ -182,4 +182,8 @@ Result<BucketPropertiesChange> ChangeOf(const json::object& wanted, const Bucket
   return change;
 }
 
+AuditedChange AuditPropertiesChange(const ApiEnv& env, Requester requester, const ObjectKey& key) {
+  return {env.audit, requester, "SetProperties", AuditField("type", key.type) + AuditField("bucket", key.bucket)};
+}
+
 }  // namespace dynamo

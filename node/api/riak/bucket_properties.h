@@ -5,6 +5,8 @@
 #include <boost/json/object.hpp>
 
 #include "common/base/result.h"
+#include "node/api/api_env.h"
+#include "node/api/audit/audit_trail.h"
 #include "node/core/version/object_key.h"
 #include "node/env/handler/request_handler.h"
 
@@ -21,5 +23,8 @@ boost::json::object PropertiesOf(const BucketProperties& properties, const Objec
 // property.
 Result<BucketPropertiesChange> ChangeOf(const boost::json::object& wanted, const BucketProperties& today,
                                         const ObjectKey& key);
+
+// Of the bucket of `key`, or of its type if the bucket is empty.
+AuditedChange AuditPropertiesChange(const ApiEnv& env, Requester requester, const ObjectKey& key);
 
 }  // namespace dynamo

@@ -248,7 +248,7 @@ Async<Result<Bytes>> ReplicaServer::Answer(std::string site, RunOperation run) {
   if (!IsAt((*table)->definition.replication->shared, run.route.from, site)) co_return UnknownReplica();
   if (!context_->api.run) co_return Fail(Errc::kUnavailable, "its node is starting");
   co_return co_await context_->api.run(
-      {shard_->sites().name, (*table)->definition.name, std::move(run.operation), std::move(run.request)});
+      {std::move(site), (*table)->definition.name, std::move(run.operation), std::move(run.request)});
 }
 
 }  // namespace dynamo::table

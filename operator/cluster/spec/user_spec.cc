@@ -22,6 +22,10 @@ constexpr char kAll[] = "*";
 
 Object GrantIn(const Object& grant) {
   Object out{{"permissions", kube::ArrayAt(grant, "permissions")}};
+  if (const std::string table = StringAt(grant, "table"); !table.empty()) {
+    out["on"] = Object{{"table", table}};
+    return out;
+  }
   const std::string type = StringAt(grant, "type"), bucket = StringAt(grant, "bucket");
   // The definition refuses new grants that leave a field out.
   const bool has_all_buckets = bucket.empty() || bucket == kAll;
@@ -39,9 +43,14 @@ Object GrantIn(const Object& grant) {
 constexpr size_t kUserBytesMax = (size_t{1} << 20) - 512;
 
 json::value LineOf(const UserEntry& user) {
-  Object line{{"name", user.name}, {"password_hash", user.password_hash}, {"grants", user.grants}};
+  Object line{{"name", user.name}};
+  if (!user.password_hash.empty()) line["password_hash"] = user.password_hash;
+  line["grants"] = user.grants;
   if (!user.access_keys.empty()) line["access_keys"] = user.access_keys;
   if (!user.limits.empty()) line["limits"] = user.limits;
+  if (user.service_accounts.empty()) return line;
+  line["service_accounts"] = user.service_accounts;
+  line["session_secret"] = user.session_secret;
   return line;
 }
 
@@ -73,7 +82,19 @@ size_t BytesOf(const UserEntry& user) {
 }
 
 // JSON is YAML.
-std::string FileOf(const json::array& lines) { return TextOf(Object{{"users", lines}}) + "\n"; }
+std::string FileOf(const json::array& lines, const Object& token_issuer = {}) {
+  Object file{{"users", lines}};
+  if (!token_issuer.empty()) file["token_issuer"] = token_issuer;
+  return TextOf(file) + "\n";
+}
+
+// The file needs a user. No password has this hash.
+json::value LineOfNobody() {
+  const PasswordHash none{1, "nobody", std::string(32, '\0')};
+  return Object{{"name", "nobody"}, {"password_hash", ToText(none)}};
+}
+
+size_t BytesOfIssuer(const Object& issuer) { return issuer.empty() ? 0 : TextOf(issuer).size(); }
 
 }  // namespace
 
@@ -98,6 +119,38 @@ json::array GrantsForNodes(const json::array& of_resource) {
   return grants;
 }
 
+json::array ServiceAccountsOf(const Object& user) {
+  json::array accounts;
+  for (const json::value& account : kube::ArrayAt(user, "spec.serviceAccounts")) {
+    const std::string namespace_ = StringAt(account.as_object(), "namespace");
+    accounts.emplace_back(kube::MakeKey(namespace_.empty() ? kube::NamespaceOf(user) : namespace_,
+                                        StringAt(account.as_object(), "name")));
+  }
+  return accounts;
+}
+
+bool GetsLoginSecret(const Object& user) {
+  return ServiceAccountsOf(user).empty() || kube::Find(user, "spec.passwordSecret") != nullptr;
+}
+
+bool IsUnknownToEarlierRelease(const Object& user) {
+  const auto is_new = [](const json::value& grant) {
+    return grant.is_object() &&
+           (grant.get_object().contains("table") ||
+            std::ranges::count(kube::ArrayAt(grant.get_object(), "permissions"), json::value("dynamodb.put")) > 0);
+  };
+  return !ServiceAccountsOf(user).empty() || std::ranges::any_of(kube::ArrayAt(user, "spec.grants"), is_new);
+}
+
+void UserEntry::SetServiceAccounts(json::array accounts) {
+  service_accounts = std::move(accounts);
+  if (service_accounts.empty()) {
+    session_secret.clear();
+  } else if (session_secret.empty()) {
+    session_secret = DrawSecret();
+  }
+}
+
 Object LimitsForNodes(const Object& user) {
   Object limits;
   if (const json::value* requests = kube::Find(user, "spec.limits.requestsPerSecond"))
@@ -120,7 +173,8 @@ std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topolo
     // The first CreateTable creates the type for tables.
     if (ring != nullptr && type != "tables" && std::ranges::count(ring->types, type, &admin::Topology::Type::name) == 0)
       doubts.insert(fmt::format("the cluster has no bucket type {}", type));
-    for (const char* name : {"dynamodb.read", "dynamodb.write", "dynamodb.manage", "dynamodb.replicate"}) {
+    for (const char* name :
+         {"dynamodb.read", "dynamodb.put", "dynamodb.write", "dynamodb.manage", "dynamodb.replicate"}) {
       if (type != "tables" && std::ranges::count(kube::ArrayAt(grant, "permissions"), json::value(name)) > 0)
         doubts.insert(fmt::format("{} needs a grant on the type tables", name));
     }
@@ -131,7 +185,7 @@ std::set<std::string> DoubtsAbout(const json::array& grants, const admin::Topolo
     if (SameWord(bucket, "any")) {
       doubts.insert(fmt::format(R"("{}" is the name of one bucket: write "*" for all)", bucket));
     } else if (type == "tables" && bucket.find_first_of("*:") != std::string::npos) {
-      doubts.insert(fmt::format("\"{}\" is not the name of a table", bucket));
+      doubts.insert(fmt::format("\"{}\" is not the name of a table; only the field table takes a prefix", bucket));
     } else if (Trimmed(bucket) != bucket) {
       doubts.insert(fmt::format("the blanks in \"{}\" are part of the bucket's name", bucket));
     } else if ((type == kRedisType || type == kConsistentRedisType) && !is_database) {
@@ -151,6 +205,9 @@ UserTable::UserTable(std::string_view file, std::string_view notes, const std::v
   for (const Object& user : users) uids[kube::NameOf(user)] = kube::UidOf(user);
   const Object written = kube::ParseObject(file).value_or(Object{}),
                noted = kube::ParseObject(notes).value_or(Object{});
+  if (const json::value* issuer = written.if_contains("token_issuer"); issuer != nullptr && issuer->is_object())
+    token_issuer_ = issuer->get_object();
+  bytes_ = BytesOfIssuer(token_issuer_);
   for (const json::value& each : kube::ArrayAt(written, "users")) {
     if (!each.is_object()) continue;
     const Object& line = each.get_object();
@@ -165,6 +222,8 @@ UserTable::UserTable(std::string_view file, std::string_view notes, const std::v
                    kube::ArrayAt(line, "access_keys")};
     if (const json::value* limits = line.if_contains("limits"); limits != nullptr && limits->is_object())
       user.limits = limits->get_object();
+    user.service_accounts = kube::ArrayAt(line, "service_accounts");
+    user.session_secret = StringAt(line, "session_secret");
     // A new resource inherits neither password nor grants from an earlier one of the same name.
     const auto uid = uids.find(name);
     const bool has_resource = uid != uids.end() && (user.uid.empty() || user.uid == uid->second);
@@ -195,7 +254,8 @@ Status UserTable::Check(const UserEntry& user) const {
                             kUserBytesMax));
   }
   if (before == nullptr || before->grants != user.grants || before->access_keys != user.access_keys ||
-      before->limits != user.limits) {
+      before->limits != user.limits || before->service_accounts != user.service_accounts ||
+      user.password_hash.empty()) {
     if (const auto parsed = Users::Parse(FileOf(json::array(1, LineOf(user))), "grants"); !parsed)
       return Fail(parsed.error());
   }
@@ -210,13 +270,29 @@ Status UserTable::Set(UserEntry user) {
   return {};
 }
 
+void UserTable::Remove(const std::string& name) {
+  if (const UserEntry* const user = Find(name)) bytes_ -= BytesOf(*user);
+  users_.erase(name);
+}
+
+Status UserTable::SetTokenIssuer(Object issuer) {
+  if (issuer == token_issuer_) return {};
+  const size_t bytes = bytes_ + BytesOfIssuer(issuer) - BytesOfIssuer(token_issuer_);
+  if (bytes > kUserBytesMax) return Fail(Errc::kTooLarge, "the Secret of the users has no room for the issuer's keys");
+  if (const auto parsed = Users::Parse(FileOf(json::array(1, LineOfNobody()), issuer), "issuer"); !parsed)
+    return Fail(parsed.error());
+  bytes_ = bytes;
+  token_issuer_ = std::move(issuer);
+  return {};
+}
+
 std::string UserTable::File() const {
   json::array lines;
   for (const auto& [name, user] : users_) lines.push_back(LineOf(user));
-  // Nobody knows a password with this hash.
-  const PasswordHash none{1, "nobody", std::string(32, '\0')};
-  if (lines.empty()) lines.push_back(Object{{"name", "nobody"}, {"password_hash", ToText(none)}});
-  return FileOf(lines);
+  if (lines.empty()) lines.push_back(LineOfNobody());
+  const bool needs_issuer =
+      std::ranges::any_of(users_, [](const auto& each) { return !each.second.service_accounts.empty(); });
+  return FileOf(lines, needs_issuer ? token_issuer_ : Object{});
 }
 
 std::string UserTable::Notes() const {

@@ -36,16 +36,28 @@ inline constexpr char kAllowReplicasAnnotation[] = "dynamo.internal/allow-replic
 inline constexpr char kBuiltInUid[] = "built-in";
 
 struct UserEntry {
-  std::string name, password_hash;
-  kube::json::array grants;  // As the nodes read them.
-  std::string uid;           // Of the resource; empty: an earlier release has written the entry.
+  std::string name;
+  std::string password_hash;  // Empty: the user has only service accounts.
+  kube::json::array grants;   // As the nodes read them.
+  std::string uid;            // Of the resource; empty: an earlier release has written the entry.
   // Of the Secret whose password was hashed. Hashing takes a fifth of a second.
   std::string login_version;
-  kube::json::array access_keys = {};  // As the nodes read them.
-  kube::Object limits = {};            // Likewise.
+  kube::json::array access_keys = {};       // As the nodes read them.
+  kube::Object limits = {};                 // Likewise.
+  kube::json::array service_accounts = {};  // Likewise.
+  std::string session_secret = {};          // Empty: there are no service accounts.
+
+  // The session secret stays as long as there is any account.
+  void SetServiceAccounts(kube::json::array accounts);
 };
 
 kube::json::array GrantsForNodes(const kube::json::array& of_resource);
+// Each as "NAMESPACE/NAME".
+kube::json::array ServiceAccountsOf(const kube::Object& user);
+// Whether the operator makes a Secret for the DynamoUser, if it has none.
+bool GetsLoginSecret(const kube::Object& user);
+// Whether nodes of release 0.3 would refuse a file with this DynamoUser.
+bool IsUnknownToEarlierRelease(const kube::Object& user);
 // Empty: the DynamoUser has none.
 kube::Object LimitsForNodes(const kube::Object& user);
 // Why grants of a resource may open nothing, although nodes accept them. `ring`: null if it is unknown.
@@ -65,6 +77,11 @@ class UserTable {
   Status Check(const UserEntry& user) const;
   // Changes nothing after an error, which is that of Check.
   Status Set(UserEntry user);
+  void Remove(const std::string& name);
+
+  // As the file has it. Changes nothing after an error, which is that of Check.
+  Status SetTokenIssuer(kube::Object issuer);
+  bool has_token_issuer() const { return !token_issuer_.empty(); }
 
   // The file auth-users-file. It must have a user, so one without a known password is added if there is none.
   std::string File() const;
@@ -75,6 +92,7 @@ class UserTable {
   size_t BytesWith(const UserEntry& user) const;
 
   std::map<std::string, UserEntry> users_;
+  kube::Object token_issuer_;
   size_t bytes_ = 0;
 };
 

@@ -49,21 +49,8 @@ bool WouldMixWith(const Job& other, const Job& job) {
   });
 }
 
-// The finalizers of others stay.
-Object WithFinalizer(const Object& object, bool present) {
-  kube::json::array all;
-  bool had = false;
-  for (const kube::json::value& name : kube::ArrayAt(object, "metadata.finalizers")) {
-    had |= name == kCancelFinalizer;
-    if (name != kCancelFinalizer) all.push_back(name);
-  }
-  if (had == present) return {};
-  if (present) all.emplace_back(kCancelFinalizer);
-  return {{"finalizers", std::move(all)}};
-}
-
 kube::Answer<void> WriteRun(Subject* subject, const Job& job, const JobRun& run) {
-  Object metadata = WithFinalizer(subject->object(), /*present=*/run.state.empty());
+  Object metadata = WithFinalizer(subject->object(), kCancelFinalizer, /*present=*/run.state.empty());
   metadata["annotations"] = Object{{kRunAnnotation, EncodeRun(job, run)}};
   return subject->WriteMetadata(metadata);
 }
@@ -399,7 +386,8 @@ NextPass JobReconciler::ClaimRestore(Subject* subject, const JobNodes& nodes, co
                             fmt::format("the restore {} writes another backup to the same objects", other.name)});
   }
   // Only with the finalizer is the entry in the log released when the resource is deleted.
-  if (const auto held = subject->WriteMetadata(WithFinalizer(subject->object(), /*present=*/true)); !held)
+  if (const auto held = subject->WriteMetadata(WithFinalizer(subject->object(), kCancelFinalizer, /*present=*/true));
+      !held)
     return tl::unexpected(held.error());
   // The status of its cluster says whether the first restore has run.
   if (!job.of_operator) {
@@ -464,7 +452,7 @@ NextPass JobReconciler::AskNodes(Subject* subject, const JobNodes& nodes) {
 
 // All ready nodes are asked, since a node that fell silent may still run an earlier attempt.
 NextPass JobReconciler::Cancel(Subject* subject) {
-  const Object released = WithFinalizer(subject->object(), /*present=*/false);
+  const Object released = WithFinalizer(subject->object(), kCancelFinalizer, /*present=*/false);
   if (released.empty()) return std::nullopt;
   const Job job = JobOf(*subject);
   const auto nodes = NodesOf(*subject);

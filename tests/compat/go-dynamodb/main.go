@@ -1,4 +1,4 @@
-// The SDK for Go: main ENDPOINT TABLE
+// The SDK for Go: main ENDPOINT TABLE, or main token
 package main
 
 import (
@@ -28,6 +28,9 @@ func keys(context.Context) (aws.Credentials, error) {
 }
 
 func main() {
+	if os.Args[1] == "token" {
+		useToken(context.Background())
+	}
 	ctx, table := context.Background(), &os.Args[2]
 	client := dynamodb.New(dynamodb.Options{
 		BaseEndpoint: &os.Args[1], Region: "us-east-1", Credentials: aws.CredentialsProviderFunc(keys), RetryMaxAttempts: 1})

@@ -115,6 +115,8 @@ def use_redis(binding: Binding, key: str) -> None:
 def signed_headers(binding: Binding, operation: str, body: bytes) -> dict[str, str]:
     now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     headers = {"host": f"{binding.host}:{DYNAMODB_PORT}", "x-amz-date": now, "x-amz-target": f"DynamoDB_20120810.{operation}"}
+    if "AWS_SESSION_TOKEN" in binding.files:
+        headers = dict(sorted((headers | {"x-amz-security-token": binding.files["AWS_SESSION_TOKEN"]}).items()))
     names = ";".join(headers)
     lines = "".join(f"{name}:{value}\n" for name, value in headers.items())
     canonical = f"POST\n/\n\n{lines}\n{names}\n{hashlib.sha256(body).hexdigest()}"

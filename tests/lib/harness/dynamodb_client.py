@@ -5,9 +5,10 @@ from __future__ import annotations
 import http.client
 import json
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from harness.bound_clients import Binding, signed_headers
 from harness.nodes import wait_until
 
 DYNAMODB_PORT = 8000
@@ -56,6 +57,12 @@ class TableClient:
         self._sign = sign
         self.last_headers = http.client.HTTPMessage()
         self._connection = http.client.HTTPConnection(host, port, timeout=timeout)
+
+    @staticmethod
+    def with_login(host: str, files: Mapping[str, str]) -> TableClient:
+        """`files`: as those of a Binding."""
+        binding = Binding(host, files)
+        return TableClient(host, lambda headers, body: signed_headers(binding, headers["X-Amz-Target"].partition(".")[2], body))
 
     def send(self, operation: str, request: Json) -> Json:
         """The answer to a refused request has the members "error", which is the type without its prefix, and "message"."""

@@ -79,6 +79,8 @@ def java(name: str, *steps: str, sources: str = "java-dynamodb", main: str = "Ta
 
 KINESIS_ADAPTER = java("dynamodb-streams-kinesis-adapter", sources="java-streams", main="StreamReader")
 BOTO3 = python("boto3")
+GO_SDK = library("Go aws-sdk-go-v2", "dynamodb-go", sorted((COMPAT / "go-dynamodb").iterdir()), lambda folder: make_go(folder, "go-dynamodb"),
+                 lambda folder: [folder / "client"], ("table", "item", "condition", "query"))  # fmt: skip
 TABLE_CLIENTS = [
     python("awscli", "table", "item", "query", origin="Debian"),
     BOTO3,
@@ -91,8 +93,7 @@ TABLE_CLIENTS = [
     java("awssdk", "table", "item", "condition", "query"),
     java("aws-java-sdk-dynamodb", "table", "item", "condition", "query"),
     java("dynamodb-lock-client", "table", "condition"),
-    library("Go aws-sdk-go-v2", "dynamodb-go", sorted((COMPAT / "go-dynamodb").iterdir()), lambda folder: make_go(folder, "go-dynamodb"),
-            lambda folder: [folder / "client"], ("table", "item", "condition", "query")),
+    GO_SDK,
 ]  # fmt: skip
 
 

@@ -49,7 +49,7 @@ class Node:
         command += ["--name", self.name, "--listen-address", self.address, *self.options]
         # Other addresses than loopback are those of the test's own namespaces. Earlier releases know no such option.
         environment = None if self.address.startswith("127.") else {**os.environ, "DYNAMO_INSECURE": "true"}
-        with open(self._directory / f"{self.address}.log", "ab") as log:
+        with open(self.log_file, "ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log, env=environment)
 
     def kill(self, how: signal.Signals = signal.SIGKILL) -> None:
@@ -57,6 +57,10 @@ class Node:
             self._process.send_signal(how)
             self._process.wait()
             self._process = None
+
+    @property
+    def log_file(self) -> pathlib.Path:
+        return self._directory / f"{self.address}.log"
 
     def metric(self, name: str) -> float:
         """The sum over all labels, unless `name` has them."""
@@ -96,7 +100,7 @@ class Node:
 
     def check_alive(self) -> None:
         if self._process is not None and self._process.poll() is not None:
-            last_lines = (self._directory / f"{self.address}.log").read_text(errors="replace").splitlines()[-3:]
+            last_lines = self.log_file.read_text(errors="replace").splitlines()[-3:]
             raise RuntimeError("\n".join([f"the node at {self.address} exited with code {self._process.returncode}", *last_lines]))
 
 

@@ -69,6 +69,8 @@ std::string ValueFor(const Setting& setting) {
       {"export-allowed-urls", "s3://a/b,file:///c"},
       {"allowed-hosts", "a.example,b.example"},
       {"dynamodb-allowed-origins", "https://a.example,https://b.example"},
+      {"audit", "writes"},
+      {"audit-tables", "orders,shop-*"},
       // Alone, a maximum below the default of what it bounds would be refused.
       {"request-timeout-max-ms", "60001"}};
   if (const auto found = by_name.find(setting.name); found != by_name.end()) return found->second;

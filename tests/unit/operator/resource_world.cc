@@ -18,6 +18,7 @@
 #include "operator/controller/backup/schedule_reconciler.h"
 #include "operator/controller/bucket_type_reconciler.h"
 #include "operator/controller/certificate_secrets.h"
+#include "operator/controller/table_reconciler.h"
 #include "operator/controller/trigger_reconciler.h"
 #include "operator/controller/user_reconciler.h"
 
@@ -56,14 +57,14 @@ ResourceWorld::ResourceWorld() {
 // ---- Resources
 
 std::string ResourceWorld::PathOf(const std::string& plural, const std::string& name) {
-  const bool core = plural == "secrets" || plural == "configmaps";
+  const bool core = plural == "secrets" || plural == "configmaps" || plural == "serviceaccounts" || plural == "pods";
   return (core ? "/api/v1/namespaces/shop/" : "/apis/dynamo.internal/v1alpha1/namespaces/shop/dynamo") + plural +
          (name.empty() ? "" : "/" + name);
 }
 
 void ResourceWorld::Add(const std::string& plural, const std::string& name, kube::Object spec, kube::Object metadata) {
   spec.emplace("cluster", "demo");
-  if (plural != "users" && plural != "buckettypes") spec.emplace("url", kUrl);
+  if (plural != "users" && plural != "buckettypes" && plural != "tables") spec.emplace("url", kUrl);
   metadata["name"] = name;
   metadata["creationTimestamp"] = kube::Time(clock.Wall());
   api.Do("POST", PathOf(plural), {{"metadata", std::move(metadata)}, {"spec", std::move(spec)}});
@@ -138,6 +139,8 @@ Users ResourceWorld::WrittenUsers() {
 http::Answer ResourceWorld::AnswerAsApiServer(const http::Request& request) {
   const Fate drawn = dead_ ? Fate::kFails : fate ? fate(request) : Fate::kAnswered;
   dead_ |= drawn == Fate::kOperatorDies;
+  if (drawn == Fate::kAnswered && documents.contains(request.target))
+    return {200, {}, kube::json::serialize(documents.at(request.target))};
   if (drawn == Fate::kAnswered) return api.Answer(request);
   if (drawn != Fate::kFails) api.Answer(request);
   return {500, {}, kube::json::serialize(testing::FakeStatus(500, "InternalError", "etcd is away").body)};
@@ -162,6 +165,8 @@ bool ResourceWorld::Pass(const std::string& plural, const std::string& name, con
     reconciler = std::make_unique<LogReconciler>(client_.get(), &events, Logger(), nodes_);
   } else if (plural == "buckettypes") {
     reconciler = std::make_unique<BucketTypeReconciler>(client_.get(), Logger(), nodes_);
+  } else if (plural == "tables") {
+    reconciler = std::make_unique<TableReconciler>(client_.get(), Logger(), nodes_);
   } else if (plural == "triggers") {
     const auto get_page = [this](const std::string&, const std::string& path) -> Result<admin::Client::Reply> {
       if (!pages_of_trigger.contains(path)) return Fail(Errc::kTimeout, "no answer");
@@ -211,6 +216,9 @@ Result<admin::Client::Reply> ResourceWorld::AnswerAsNode(const std::string& pod,
   if (path.starts_with("/backups") && folder_is_gone) return admin::Client::Reply{500, R"({"error": "no folder"})"};
   if (path.starts_with("/backups")) return ReplyWith(folder_);
   if (path == "/backup-log") return method == "GET" ? ReplyWith(log) : ChangeLog(body);
+  if (path.starts_with("/table-operations/"))
+    return answer_for_table(path.substr(path.rfind('/') + 1), *kube::ParseObject(body));
+  if (path == "/clients" && !nodes_are_outdated) return ReplyWith(admin::UnsecuredClients{});
   if (path == "/metrics") {
     Metrics of_node;
     of_node.gauge(kUsersFileHashGauge, "")

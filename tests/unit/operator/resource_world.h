@@ -1,5 +1,5 @@
-// The surroundings of backups, restores, schedules, users, bucket types and triggers: an API server that can fail, and
-// the cluster shop/demo, whose two nodes run jobs on one folder of backups.
+// The surroundings of backups, restores, schedules, users, bucket types, tables and triggers: an API server that can
+// fail, and the cluster shop/demo, whose two nodes run jobs on one folder of backups.
 #pragma once
 
 #include <functional>
@@ -34,7 +34,8 @@ class ResourceWorld {
 
   ResourceWorld();
 
-  // ---- Resources. `plural` is without "dynamo", such as "backups"; or "secrets" or "configmaps".
+  // ---- Resources. `plural` is without "dynamo", such as "backups"; or "secrets", "configmaps", "serviceaccounts" or
+  // "pods".
 
   static std::string PathOf(const std::string& plural, const std::string& name = "");
   // The spec gets the cluster and, if its kind has one, the url.
@@ -96,6 +97,9 @@ class ResourceWorld {
   std::optional<admin::Client::Reply> log_refusal;    // The answer to these; nullopt: they are made.
   bool log_answer_is_lost = false;
   std::map<std::string, admin::Client::Reply> pages_of_trigger;  // By their paths; the others get no answer.
+  std::function<admin::Client::Reply(const std::string& operation, const kube::Object& parameters)> answer_for_table;
+  std::map<std::string, kube::Object> documents;  // Of the API server, by their paths.
+  bool nodes_are_outdated = false;
   int passwords_hashed = 0;
   Duration time_of_a_hash{0};
   bool folder_is_gone = false, storage_hangs = false;

@@ -40,6 +40,46 @@ std::string ErrorOf(const std::string& text) {
   return users ? "" : users.error().message;
 }
 
+std::string WithGrantOn(const std::string& on, const std::string& permission = "dynamodb.write") {
+  return fmt::format("users: [{{name: app, password: sesame, grants: [{{permissions: [{}], on: {}}}]}}]", permission,
+                     on);
+}
+
+TEST(Users, OnlyAGrantOnATableNamesAPrefix) {
+  const auto opens = [](const std::string& on, const char* table) {
+    return Parse(WithGrantOn(on)).Find("app")->May(Permission::kWriteItems, {"tables", table});
+  };
+  EXPECT_TRUE(opens("{table: shop-*}", "shop-orders"));
+  EXPECT_TRUE(opens("{table: '*'}", ""));
+  EXPECT_FALSE(opens("{table: shop-*}", "shop"));
+  EXPECT_FALSE(opens("{table: shop-*}", ""));
+  EXPECT_FALSE(opens("{table: shop}", "shop-orders"));
+  EXPECT_FALSE(opens("{type: tables, bucket: shop-*}", "shop-orders"));
+  for (const char* wrong : {"{table: '*-orders'}", "{table: a}", "{table: 'a*b*'}", "{table: orders, type: tables}"})
+    EXPECT_THAT(ErrorOf(WithGrantOn(wrong)), HasSubstr("on: table")) << wrong;
+  EXPECT_THAT(ErrorOf(WithGrantOn("{table: orders}", "riak_kv.get")), HasSubstr("only the dynamodb permissions"));
+}
+
+TEST(Users, ThePermissionToWriteIncludesThatToPut) {
+  EXPECT_TRUE(Parse(WithGrantOn("any")).Find("app")->May(Permission::kPutItems, {"tables", "orders"}));
+  EXPECT_FALSE(
+      Parse(WithGrantOn("any", "dynamodb.put")).Find("app")->May(Permission::kWriteItems, {"tables", "orders"}));
+}
+
+TEST(Users, ServiceAccountsNeedADrawnSecretAndAPublicKey) {
+  const std::string user = "users: [{name: app, service_accounts: [shop/web], session_secret: ";
+  for (const char* weak :
+       {"short", "use-the-output-of-dynamoctl-access-key", "'${THE_SESSION_SECRET_OF_THE_USER_APP}'"})
+    EXPECT_THAT(ErrorOf(user + weak + "}]"), HasSubstr("need a session_secret")) << weak;
+  const std::string valid = user + DrawSecret() + "}]\n";
+  EXPECT_FALSE(IsPassword(Parse(valid).Find("app")->password, ""));
+  for (const char* key : {"{kty: oct, k: c2VjcmV0}", "{kty: RSA}", "{kty: EC, crv: P-256, x: AA, y: AA}", "text"}) {
+    EXPECT_THAT(ErrorOf(valid + "token_issuer: {issuer: a, audience: b, keys: [" + key + "]}"),
+                HasSubstr("keys: expected a JSON Web Key"))
+        << key;
+  }
+}
+
 TEST(Users, LimitsAreWholeNumbersWithUnits) {
   const std::string user = "users:\n  - name: app\n    password: sesame\n    limits: ";
   const Users users = Parse(user + "{requests_per_second: 2k, bytes_per_second: 10 MiB}");

@@ -30,6 +30,8 @@ struct TableBatch {
   json::array unprocessed = {};
 };
 
+bool IsDeleteRequest(Parameter entry) { return !entry["PutRequest"]; }
+
 Result<table::Item> ItemOfEntry(const table::Table& table, Parameter entry, bool writes) {
   const Parameter put = writes ? entry["PutRequest"] : Parameter();
   if (writes && !put == !entry["DeleteRequest"])
@@ -69,8 +71,9 @@ Async<Result<std::vector<TableBatch>>> ReadBatch(Request* request, bool writes) 
   if (Status read = ReadProjections(&batches); !read) co_return Fail(std::move(read.error()));
   std::set<std::optional<table::KeyName>> names;
   for (TableBatch& batch : batches) {
-    const auto table =
-        co_await request->Open(writes ? Permission::kWriteItems : Permission::kReadItems, std::string(batch.name));
+    const Permission needed =
+        writes ? PermissionToWrite(std::ranges::any_of(batch.entries, IsDeleteRequest)) : Permission::kReadItems;
+    const auto table = co_await request->Open(needed, std::string(batch.name));
     if (!table) co_return Fail(table.error());
     batch.table = *table;
     for (const json::value& entry : batch.entries) {
@@ -129,13 +132,14 @@ size_t BytesOfItems(const std::vector<std::vector<Result<table::Got>>>& of_table
 
 Async<Result<table::Written>> WriteOfBatch(Request* request, table::TablePtr table, Parameter entry, table::Item item) {
   using enum table::WriteItem::Kind;
-  return request->tables->Write(std::move(table), {entry["PutRequest"] ? kPut : kDelete, std::move(item)},
+  return request->tables->Write(std::move(table), {IsDeleteRequest(entry) ? kDelete : kPut, std::move(item)},
                                 request->deadline);
 }
 
 // Another table may have the name by now. Repeating the whole batch would write the items of other tables twice.
 Async<Result<table::Written>> WriteToSuccessor(Request* request, std::string name_or_arn, Parameter entry) {
-  const Result<table::TablePtr> table = co_await request->Open(Permission::kWriteItems, std::move(name_or_arn));
+  const Result<table::TablePtr> table =
+      co_await request->Open(PermissionToWrite(IsDeleteRequest(entry)), std::move(name_or_arn));
   if (!table) co_return Fail(table.error());
   Result<table::Item> item = ItemOfEntry(**table, entry, /*writes=*/true);
   if (!item) co_return Fail(std::move(item.error()));

@@ -93,7 +93,8 @@ Async<Result<table::Got>> GetAlone(Request* request, table::TableGet get) {
 Async<Answer> ChangeItem(Request* request) {
   Result<table::WriteItem> write = ReadWrite(request->operation, request->body, request->members);
   if (!write) co_return Detected(std::move(write.error()));
-  const Result<table::TablePtr> table = co_await request->Open(Permission::kWriteItems, request->table_as_given());
+  const Permission needed = PermissionToWrite(write->kind == WriteKind::kDelete);
+  const Result<table::TablePtr> table = co_await request->Open(needed, request->table_as_given());
   if (!table) co_return Fail(table.error());
 
   std::string out = "{";

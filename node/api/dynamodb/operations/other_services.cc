@@ -1,18 +1,10 @@
 #include "node/api/dynamodb/operations/other_services.h"
 
-#include <boost/algorithm/string/replace.hpp>
-
-#include "common/base/text.h"
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/table_description.h"
 #include "node/api/dynamodb/table_settings.h"
 
 namespace dynamo::dynamodb {
-namespace {
-
-constexpr std::string_view kStsNamespace = "https://sts.amazonaws.com/doc/2011-06-15/";
-
-}  // namespace
 
 std::string_view ServiceOf(const HttpRequest& head) {
   const std::string_view target = head["X-Amz-Target"];
@@ -34,27 +26,6 @@ Async<Answer> DescribeKey(Request* request) {
                                                 {"KeyManager", "AWS"},
                                                 {"KeyState", "Enabled"},
                                                 {"Enabled", true}});
-}
-
-Answer GetCallerIdentity(std::string_view form) {
-  constexpr size_t kFormBytesMax = 1024;
-  if (!fmt::format("&{}&", form.substr(0, kFormBytesMax)).contains("&Action=GetCallerIdentity&")) {
-    return Refuse("InvalidAction",
-                  "A request of DynamoDB needs the header X-Amz-Target; of STS, the store has only GetCallerIdentity");
-  }
-  return fmt::format(
-      R"(<GetCallerIdentityResponse xmlns="{0}"><GetCallerIdentityResult><Arn>arn:aws:iam::{1}:root</Arn>)"
-      "<UserId>{1}</UserId><Account>{1}</Account></GetCallerIdentityResult></GetCallerIdentityResponse>",
-      kStsNamespace, kAccount);
-}
-
-std::string ErrorXml(const Error& error) {
-  std::string message = ReplaceInvalidUtf8(error.message);
-  boost::replace_all(message, "&", "&amp;");
-  boost::replace_all(message, "<", "&lt;");
-  return fmt::format(
-      R"(<ErrorResponse xmlns="{}"><Error><Type>Sender</Type><Code>{}</Code><Message>{}</Message></Error></ErrorResponse>)",
-      kStsNamespace, TypeOf(error), message);
 }
 
 }  // namespace dynamo::dynamodb

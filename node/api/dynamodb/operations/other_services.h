@@ -1,5 +1,5 @@
-// The two questions that Terraform's provider asks other services of AWS before it manages tables: KMS for DynamoDB's
-// default key, and STS for the account, from which the provider builds the ARNs of replicas.
+// Tells the services of AWS apart that share the port, and answers the one question that Terraform's provider asks KMS
+// before it manages tables: that for DynamoDB's default key.
 #pragma once
 
 #include <string>
@@ -16,9 +16,5 @@ inline constexpr std::string_view kDescribeKeyTarget = "TrentService.DescribeKey
 std::string_view ServiceOf(const HttpRequest& head);
 
 Async<Answer> DescribeKey(Request* request);
-
-// STS takes a form, and answers with XML.
-Answer GetCallerIdentity(std::string_view form);
-std::string ErrorXml(const Error& error);
 
 }  // namespace dynamo::dynamodb

@@ -77,9 +77,10 @@ bool MixesReadsAndWrites(const std::vector<Result<Statement>>& statements) {
 
 Async<Result<table::TablePtr>> OpenTableOf(Request* request, const Statement& statement) {
   const std::string_view name = TableNameIn(statement.table);
-  return request->Open(IsSelect(statement)                          ? Permission::kReadItems
-                       : statement.kind == Statement::Kind::kExists ? request->PermissionToCheck(name)
-                                                                    : Permission::kWriteItems,
+  return request->Open(IsSelect(statement) ? Permission::kReadItems
+                       : statement.kind == Statement::Kind::kExists
+                           ? request->PermissionToCheck(name)
+                           : PermissionToWrite(statement.kind == Statement::Kind::kDelete),
                        statement.table);
 }
 

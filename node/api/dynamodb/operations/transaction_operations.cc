@@ -191,7 +191,8 @@ Async<Answer> TransactWriteItems(Request* request) {
     }
     const std::string_view given = entry[action.name]["TableName"].text();
     const bool only_checks = write->kind == table::WriteItem::Kind::kCheck;
-    const Permission needed = only_checks ? request->PermissionToCheck(TableNameIn(given)) : Permission::kWriteItems;
+    const Permission needed = only_checks ? request->PermissionToCheck(TableNameIn(given))
+                                          : PermissionToWrite(write->kind == table::WriteItem::Kind::kDelete);
     const auto table = co_await request->Open(needed, std::string(given));
     if (!table) co_return Fail(table.error());
     writes.push_back({*table, *std::move(write)});

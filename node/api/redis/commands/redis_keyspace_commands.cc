@@ -153,7 +153,9 @@ Async<Reply> Flush(RedisClient* client, redis::Command command, std::vector<int>
                                  client->env->redis->CorrectedWallTime()};
   Status all;
   for (const int database : databases) {
+    const AuditedChange audited = client->AuditChange("FLUSHDB", AuditField("database", std::to_string(database)));
     const Status done = co_await client->keys.Clear(database, &waiting);
+    audited.End(done ? kAuditOk : kAuditUnknown);
     if (done) continue;
     const bool goes_on = done.error().code == Errc::kQuorumUnmet;
     if (all || !goes_on) all = done;

@@ -270,7 +270,10 @@ Async<Reply> Script(RedisClient* client, redis::Command command) {
   if (is("load")) co_return co_await scripts.Load(client->env, std::move(command[2]));
   if (is("flush")) {
     if (!HasOnlyModeOfFlush(command, 2)) co_return Reply::Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-    co_return co_await scripts.Flush(client->env);
+    const AuditedChange audited = client->AuditChange("SCRIPT-FLUSH", "");
+    Reply flushed = co_await scripts.Flush(client->env);
+    audited.End(flushed.is_error() ? kAuditUnknown : kAuditOk);
+    co_return flushed;
   }
   // Each script ends by itself within its limit.
   if (is("kill")) co_return Reply::Error("NOTBUSY No scripts in execution right now.");

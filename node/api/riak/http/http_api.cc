@@ -7,6 +7,7 @@
 #include "common/base/md5.h"
 #include "common/base/text.h"
 #include "node/api/net/body_budget.h"
+#include "node/api/riak/bucket_properties.h"
 #include "node/api/riak/data_types.h"
 #include "node/api/riak/http/http_auth.h"
 #include "node/api/riak/http/http_content.h"
@@ -114,6 +115,7 @@ Async<std::optional<HttpResponse>> HttpApi::Authorize(std::shared_ptr<Connection
                            "Forbidden: the request comes from a page of another site (see Origin and Referer)");
   }
   user_ = nullptr;
+  client_ = &connection->stream();
   if (port == HttpPort::kAdmin && env_.auth == nullptr) co_return std::nullopt;
   if (port == HttpPort::kClient && IsAnonymous(env_, connection->stream(), head)) {
     if (auto refusal = host_check_.Refuse(connection->stream(), head, env_.allowed_hosts)) co_return refusal;
@@ -377,8 +379,12 @@ Async<HttpResponse> HttpApi::Properties(HttpRoute route, HttpRequest request) {
       break;
     default: co_return NotAllowed(of_type ? "GET, HEAD, PUT" : "GET, HEAD, PUT, DELETE");
   }
+  const std::string address = client_ != nullptr ? client_->ClientAddress() : "";
+  const AuditedChange audited =
+      AuditPropertiesChange(env_, {"http", address, user_ != nullptr ? std::string_view(user_->name) : ""}, route.key);
   const Status done = of_type ? co_await env_.handler->SetTypeProperties(route.key.type, change)
                               : co_await env_.handler->SetProperties(route.key.type, route.key.bucket, change);
+  audited.End(AuditOutcomeOf(done));
   if (!done) co_return ErrorResponse(done.error());
   co_return HttpResponse(HttpStatus::no_content, kHttp11);
 }

@@ -47,7 +47,8 @@ class HttpApi {
 
   usage::MeteredEnv metered_;
   const ApiEnv& env_ = metered_.env();
-  std::shared_ptr<const User> user_;  // Of the request that Authorize has let pass.
+  std::shared_ptr<const User> user_;      // Of the request that Authorize has let pass.
+  const ClientStream* client_ = nullptr;  // Likewise.
   HostCheck host_check_;
 };
 

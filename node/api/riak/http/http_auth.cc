@@ -123,7 +123,7 @@ Async<std::optional<HttpResponse>> RefuseLogin(const ApiEnv* env, Connection* co
     co_return Unauthorized();
   }
   const auto user = co_await env->auth->Authenticate(
-      env->scope, {kApi, stream.Client(), std::move(given->first), std::move(given->second)});
+      env->scope, {kApi, stream.ClientAddress(), std::move(given->first), std::move(given->second)});
   if (!user) co_return ErrorResponse(user.error());
   if (!*user) co_return Unauthorized();
   login = std::make_shared<HttpLogin>(HttpLogin{std::string(authorization), **user});
@@ -141,7 +141,8 @@ Async<std::optional<HttpResponse>> RefuseHttp(const ApiEnv* env, Connection* con
     if (!MayHaveLargeBody(*head) || env->auth->MayUseSharedMemory(login->user)) co_return std::nullopt;
     co_return TextResponse(HttpStatus::forbidden, "a user without grants may send a body of 64 KiB");
   }
-  const auto denial = env->auth->Deny(kApi, login->user, *permission, {route.key.type, route.key.bucket});
+  const auto address = [connection] { return connection->stream().ClientAddress(); };
+  const auto denial = env->auth->Deny(kApi, address, login->user, *permission, {route.key.type, route.key.bucket});
   if (!denial) co_return std::nullopt;
   co_return TextResponse(HttpStatus::forbidden, *denial);
 }

@@ -142,7 +142,7 @@ class PbSecurity {
       co_return co_await Respond(EncodePbFrame(PbCode::kAuthResp, ""));
     connection_->ClearDeadline();
     const auto user = co_await env_.auth->Authenticate(
-        env_.scope, {ClientAuth::Api::kPb, connection_->stream().Client(), request.user(), request.password()});
+        env_.scope, {ClientAuth::Api::kPb, connection_->stream().ClientAddress(), request.user(), request.password()});
     if (!user) co_return co_await Respond(EncodePbError(RiakErrorText(user.error())));
     if (!*user) co_return co_await Respond(EncodePbError("Authentication failed"));
     session_->SetUser(**user);
@@ -174,7 +174,8 @@ class PbSecurity {
 
 Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
   PbSession session(
-      env, [connection, limits = env.limits](Bytes frame) { return SendPart(connection, std::move(frame), limits); });
+      env, [connection, limits = env.limits](Bytes frame) { return SendPart(connection, std::move(frame), limits); },
+      connection->stream().ClientAddress());
   PbReader reader(connection.get());
   PbSecurity security(connection, env, &session);
   for (;;) {

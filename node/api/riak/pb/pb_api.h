@@ -28,7 +28,8 @@ class PbSession {
   using Send = std::function<Async<bool>(Bytes frame)>;
 
   // `send` is for the responses that have several frames.
-  PbSession(ApiEnv env, Send send) : metered_(std::move(env)), send_(std::move(send)) {}
+  PbSession(ApiEnv env, Send send, std::string client_address = {})
+      : metered_(std::move(env)), send_(std::move(send)), client_address_(std::move(client_address)) {}
 
   // Sends all frames of the response but the last, which it returns; errors are responses too.
   Async<Bytes> Answer(uint8_t code, Bytes body);
@@ -85,10 +86,12 @@ class PbSession {
   Async<Bytes> GetProperties(std::string type, std::string bucket);
   // nullopt for `bucket`: those of the type.
   Async<Bytes> SetProperties(std::string type, std::optional<std::string> bucket, riak::BucketProps wanted);
+  Async<Status> ChangeProperties(std::string type, std::optional<std::string> bucket, BucketPropertiesChange change);
 
   usage::MeteredEnv metered_;
   const ApiEnv& env_ = metered_.env();
   Send send_;
+  std::string client_address_;
   std::optional<UserIdentity> user_;
   Bytes client_id_ = Bytes(4, '\0');
 };

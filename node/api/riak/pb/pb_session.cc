@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "node/api/net/body_budget.h"
+#include "node/api/riak/bucket_properties.h"
 #include "node/api/riak/data_types.h"
 #include "node/api/riak/pb/pb_api.h"
 #include "node/api/riak/pb/pb_options.h"
@@ -57,7 +58,8 @@ bool PbSession::MayUseSharedMemory() const { return IsAnonymous() || (user_ && e
 std::optional<Bytes> PbSession::Refuse(Permission permission, GrantTarget target) const {
   if (IsAnonymous()) return std::nullopt;
   // PbSecurity has rejected requests without a user.
-  const auto denial = env_.auth->Deny(ClientAuth::Api::kPb, user_.value_or(UserIdentity{}), permission, target);
+  const auto denial = env_.auth->Deny(
+      ClientAuth::Api::kPb, [this] { return client_address_; }, user_.value_or(UserIdentity{}), permission, target);
   return denial ? std::optional(EncodePbError(*denial)) : std::nullopt;
 }
 
@@ -290,7 +292,7 @@ Async<Bytes> PbSession::ResetBucket(riak::GetBucketReq request) {
   if (auto refusal = Refuse(Permission::kSetBucket, {type, request.bucket()})) co_return std::move(*refusal);
   BucketPropertiesChange change;
   change.reset = true;
-  const Status done = co_await env_.handler->SetProperties(std::move(type), request.bucket(), change);
+  const Status done = co_await ChangeProperties(std::move(type), request.bucket(), change);
   if (!done) co_return EncodeError(done.error());
   co_return EncodePbFrame(PbCode::kResetBucketResp, std::string_view());
 }
@@ -323,10 +325,19 @@ Async<Bytes> PbSession::SetProperties(std::string type, std::optional<std::strin
   if (!today) co_return EncodeError(today.error());
   const Result<BucketPropertiesChange> change = PropertiesFromPb(wanted, *today, key);
   if (!change) co_return EncodeError(change.error());
-  const Status done = bucket ? co_await env_.handler->SetProperties(key.type, key.bucket, *change)
-                             : co_await env_.handler->SetTypeProperties(key.type, *change);
+  const Status done = co_await ChangeProperties(key.type, std::move(bucket), *change);
   if (!done) co_return EncodeError(done.error());
   co_return EncodePbFrame(PbCode::kSetBucketResp, std::string_view());
+}
+
+Async<Status> PbSession::ChangeProperties(std::string type, std::optional<std::string> bucket,
+                                          BucketPropertiesChange change) {
+  const Requester requester{"pb", client_address_, user_ ? std::string_view(user_->name) : ""};
+  const AuditedChange audited = AuditPropertiesChange(env_, requester, {type, bucket.value_or(""), {}});
+  Status done = bucket ? co_await env_.handler->SetProperties(std::move(type), *std::move(bucket), change)
+                       : co_await env_.handler->SetTypeProperties(std::move(type), change);
+  audited.End(AuditOutcomeOf(done));
+  co_return done;
 }
 
 }  // namespace dynamo

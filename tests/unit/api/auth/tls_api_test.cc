@@ -27,7 +27,7 @@ using ::testing::StartsWith;
 constexpr char kClosingPing[] = "GET /ping HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n";
 
 Async<HttpAnswer> Guarded(AdminAuth* auth, std::shared_ptr<Connection> connection, HttpRequest request) {
-  auto refusal = auth->Refuse(request, connection->stream().is_admin());
+  auto refusal = auth->Refuse(request, connection->stream().administrator().has_value());
   co_return refusal ? std::move(*refusal) : TextResponse(HttpStatus::ok, "done");
 }
 

@@ -133,11 +133,11 @@ TEST(Rbac, GrantsExactlyWhatIsUsed) {
   const std::set<std::string> watched = {"dynamoclusters",         "statefulsets", "pods",
                                          "persistentvolumeclaims", "services",     "networkpolicies",
                                          "poddisruptionbudgets"};
-  // job_test.cc, access_test.cc and trigger_test.cc have the controllers of the other kinds.
+  // job_test.cc, access_test.cc, table_test.cc and trigger_test.cc have the controllers of the other kinds.
   const auto of_jobs = [](const std::string& resource) {
     return resource.starts_with("dynamobackup") || resource.starts_with("dynamorestore") ||
            resource.starts_with("dynamouser") || resource.starts_with("dynamobuckettype") ||
-           resource.starts_with("dynamotrigger") || resource == "deployments";
+           resource.starts_with("dynamotable") || resource.starts_with("dynamotrigger") || resource == "deployments";
   };
   for (const Rule& rule : rules) {
     for (const std::string& resource : rule.resources) {

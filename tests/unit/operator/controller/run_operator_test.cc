@@ -36,7 +36,7 @@ TEST(ClusterDomain, IsFoundInTheSearchListOfAPod) {
   EXPECT_EQ(ClusterDomainIn(""), "cluster.local");
 }
 
-constexpr int kWatchedKinds = 13;
+constexpr int kWatchedKinds = 14;
 
 class RunOperatorTest : public ::testing::Test {
  protected:

@@ -1,4 +1,4 @@
-#include "node/api/dynamodb/signatures.h"
+#include "node/api/dynamodb/access/signatures.h"
 
 #include <fmt/chrono.h>
 
@@ -112,14 +112,56 @@ Result<std::string> CanonicalHead(const HttpRequest& request, std::string_view s
 
 }  // namespace
 
-Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
+const MacKey& Signatures::Signer::SigningKey(std::string_view scope) {
+  constexpr size_t kScopesMax = 8;
+  if (const auto known = signing_keys.find(scope); known != signing_keys.end()) return known->second;
+  if (signing_keys.size() >= kScopesMax) signing_keys.clear();
+  return signing_keys.emplace(scope, AwsSigningKey(secret, scope)).first->second;
+}
+
+std::optional<Signatures::Signer> Signatures::NewSigner(std::string_view key_id, std::string_view session_token) const {
+  if (const User* const user = users_->FindByAccessKey(key_id))
+    return Signer{user, user->access_keys.find(key_id)->second};
+  std::optional<Session> session = ParseSessionToken(session_token);
+  const User* const user = session ? users_->Find(session->user) : nullptr;
+  if (user == nullptr || !user->service_accounts.contains(session->service_account)) return std::nullopt;
+  AwsKeys keys = CredentialsOf(*session, *user);
+  if (!SameSecret(keys.id, key_id)) return std::nullopt;
+  return Signer{user, std::move(keys.secret), std::move(keys.session_token),
+                std::make_shared<const Session>(*std::move(session))};
+}
+
+Signatures::Signer* Signatures::FindSigner(std::string_view key_id, const HttpRequest& request) {
+  constexpr std::string_view kTokenHeader = "x-amz-security-token";
+  if (auto users = env_->auth->users(); users != users_) {
+    signers_.clear();
+    users_ = std::move(users);
+  }
+  auto known = signers_.find(key_id);
+  if (known == signers_.end()) {
+    std::optional<Signer> found = NewSigner(key_id, request[kTokenHeader]);
+    if (!found) return nullptr;
+    if (signers_.size() >= kSignersMax) signers_.clear();
+    known = signers_.emplace(key_id, *std::move(found)).first;
+  }
+  Signer& signer = known->second;
+  return signer.session == nullptr || signer.session_token == std::string_view(request[kTokenHeader]) ? &signer
+                                                                                                      : nullptr;
+}
+
+std::string_view Signatures::KeyIdOf(const HttpRequest& request) {
+  return ParseAuthorization(request[boost::beast::http::field::authorization]).key_id;
+}
+
+Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body, Requester requester) {
   const std::string_view header = request[boost::beast::http::field::authorization];
   const Authorization given = ParseAuthorization(header);
-  Caller caller{.host = ReplaceInvalidUtf8(std::string(request[boost::beast::http::field::host]))};
+  Caller caller{.host = ReplaceInvalidUtf8(std::string(request[boost::beast::http::field::host])),
+                .requester = requester};
   if (IsRegionName(given.region)) caller.region = given.region;
   if (env_->auth == nullptr) return caller;
-  caller.user = env_->auth->UserOfAccessKey(given.key_id);
-  if (caller.user == nullptr && env_->auth->is_closing()) return caller;
+  Signer* const signer = FindSigner(given.key_id, request);
+  if (signer == nullptr && env_->auth->is_closing()) return caller;
   if (header.empty()) {
     const bool is_presigned = std::string_view(request.target()).find("X-Amz-Signature=") != std::string_view::npos;
     return Refuse("MissingAuthenticationTokenException",
@@ -129,10 +171,16 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
   if (given.scope.empty() || given.signature.empty())
     return Refuse("IncompleteSignatureException",
                   "The header Authorization must have AWS4-HMAC-SHA256 with Credential, SignedHeaders and Signature");
-  if (caller.user == nullptr)
+  if (signer == nullptr)
     return Refuse("UnrecognizedClientException", "The security token included in the request is invalid.");
   const std::string_view time = request["x-amz-date"];
   const auto now = static_cast<std::time_t>(env_->redis->CorrectedWallTime() / 1'000'000);
+  if (signer->session != nullptr && signer->session->ends_at_seconds <= now)
+    return Refuse("ExpiredTokenException", "The security token included in the request is expired");
+  caller.user = {users_, signer->user};
+  caller.session = signer->session;
+  caller.requester.user = signer->user->name;
+  caller.requester.key_id = given.key_id;
   const std::string_view service = ServiceOf(request);
   if (Status current = CheckTimeAndScope(time, given.scope, service, now); !current)
     return Fail(std::move(current.error()));
@@ -140,20 +188,15 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body) {
   if (!canonical) return Fail(std::move(canonical.error()));
   if (!has_body) return caller;
 
-  const std::string& secret = caller.user->access_keys.find(given.key_id)->second;
-  if (signing_keys_.size() >= kKeysMax) signing_keys_.clear();
-  std::string name = (std::string(given.scope) += '\n') += secret;
-  auto key = signing_keys_.find(name);
-  if (key == signing_keys_.end())
-    key = signing_keys_.emplace(std::move(name), AwsSigningKey(secret, given.scope)).first;
+  const MacKey& key = signer->SigningKey(given.scope);
   *canonical += ToHex(Sha256Of(request.body()));
-  if (SameSecret(AwsSignature(key->second, time, given.scope, *canonical), given.signature)) return caller;
+  if (SameSecret(AwsSignature(key, time, given.scope, *canonical), given.signature)) return caller;
   // Some libraries leave the port out of the signed host.
   const size_t end = canonical->find('\n', canonical->find("\nhost:") + 1),
                port = canonical->find_last_not_of("0123456789", end - 1);
   if ((*canonical)[port] == ':') {
     canonical->erase(port, end - port);
-    if (SameSecret(AwsSignature(key->second, time, given.scope, *canonical), given.signature)) return caller;
+    if (SameSecret(AwsSignature(key, time, given.scope, *canonical), given.signature)) return caller;
   }
   return Refuse("InvalidSignatureException",
                 "The request signature we calculated does not match the signature you provided. Check your AWS Secret "

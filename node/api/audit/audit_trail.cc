@@ -1,0 +1,157 @@
+#include "node/api/audit/audit_trail.h"
+
+#include <fmt/chrono.h>
+#include <fmt/compile.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/aws/aws_signature.h"
+#include "common/base/bytes.h"
+#include "common/base/hash.h"
+#include "common/base/text.h"
+#include "common/users/users.h"
+
+namespace dynamo {
+namespace {
+
+// The largest key of an item fits, unless most of it is escaped. Container runtimes split lines above 16 KiB.
+constexpr size_t kAuditValueBytesMax = 6000;
+
+bool NeedsNoQuotes(char c) { return c > ' ' && c <= '~' && c != '"' && c != '\\' && c != '='; }
+
+// Some readers of logs end a line at these, too.
+constexpr std::pair<std::string_view, std::string_view> kUnicodeLineEnds[] = {
+    {"\xc2\x85", "\\u0085"}, {"\xe2\x80\xa8", "\\u2028"}, {"\xe2\x80\xa9", "\\u2029"}};
+
+// Appends the first byte, or the first line end, with the escapes of JSON. Returns how many bytes of `text` that was.
+size_t AppendEscapedStart(std::string_view text, std::string* out) {
+  const auto byte = static_cast<unsigned char>(text.front());
+  if (byte < 0x20 || byte == 0x7f) {
+    fmt::format_to(std::back_inserter(*out), "\\u{:04x}", byte);
+    return 1;
+  }
+  for (const auto& [line_end, escape] : kUnicodeLineEnds) {
+    if (byte < 0x80 || !text.starts_with(line_end)) continue;
+    *out += escape;
+    return line_end.size();
+  }
+  if (byte == '"' || byte == '\\') *out += '\\';
+  *out += text.front();
+  return 1;
+}
+
+void AppendField(std::string_view name, std::string_view value, std::string* out) {
+  if (value.empty()) return;
+  ((*out += ' ') += name) += '=';
+  if (value.size() <= kAuditValueBytesMax && std::ranges::all_of(value, NeedsNoQuotes)) {
+    *out += value;
+    return;
+  }
+  std::string escaped;
+  escaped.reserve(2 * std::min(value.size(), kAuditValueBytesMax));
+  while (!value.empty() && escaped.size() < kAuditValueBytesMax)
+    value.remove_prefix(AppendEscapedStart(value, &escaped));
+  if (!value.empty()) escaped += "...";
+  ((*out += '"') += ReplaceInvalidUtf8(std::move(escaped))) += '"';
+}
+
+}  // namespace
+
+std::string_view AuditOutcomeOf(const Status& status) {
+  if (status) return kAuditOk;
+  const Error& error = status.error();
+  return error.code == Errc::kTimeout || error.effect == Effect::kPossible ? kAuditUnknown : ErrcName(error.code);
+}
+
+std::string AuditField(std::string_view name, std::string_view value) {
+  std::string field;
+  AppendField(name, value, &field);
+  return field;
+}
+
+std::string FingerprintOf(std::string_view key_id) { return ToHex(Sha256Of(key_id).substr(0, 4)); }
+
+AuditTrail::AuditTrail(AuditOptions options, Sink sink, WallClock clock, Metrics* metrics)
+    : options_(std::move(options)),
+      sink_(std::move(sink)),
+      clock_(std::move(clock)),
+      lost_total_(metrics->counter("dynamo_audit_lines_lost_total",
+                                   "Number of lines of the audit trail that the log has refused.")),
+      next_request_id_(HashOf(DrawSecret()).low) {}
+
+bool AuditTrail::IsListed(std::string_view table) const {
+  const auto matches = [table](std::string_view listed) {
+    return listed.ends_with('*') ? table.starts_with(listed.substr(0, listed.size() - 1)) : table == listed;
+  };
+  return options_.tables.empty() || std::ranges::any_of(options_.tables, matches);
+}
+
+void AuditTrail::Append(const Requester& requester, std::string_view operation, std::string_view fields,
+                        std::string_view outcome, std::string* lines) {
+  const WallMicros now = clock_();
+  const std::tm day = fmt::gmtime(static_cast<std::time_t>(now / 1'000'000));
+  fmt::format_to(std::back_inserter(*lines),
+                 FMT_COMPILE("time={}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z level=info event=audit request={:016X}"),
+                 day.tm_year + 1900, day.tm_mon + 1, day.tm_mday, day.tm_hour, day.tm_min, day.tm_sec,
+                 now / 1000 % 1000, requester.request_id != 0 ? requester.request_id : NewRequestId());
+  AppendField("api", requester.api, lines);
+  AppendField("operation", operation, lines);
+  *lines += fields;
+  AppendField("user", requester.user, lines);
+  if (!requester.key_id.empty()) AppendField("key", FingerprintOf(requester.key_id), lines);
+  AppendField("client", requester.client, lines);
+  AppendField("outcome", outcome, lines);
+  *lines += '\n';
+}
+
+bool AuditTrail::Write(std::string_view lines) {
+  if (ends_within_a_line_ && sink_("\n")) ends_within_a_line_ = false;
+  if (sink_(lines)) return true;
+  ends_within_a_line_ = true;
+  lost_total_.Add(std::ranges::count(lines, '\n'));
+  return false;
+}
+
+void AuditTrail::Record(const Requester& requester, std::string_view operation, std::string_view fields,
+                        std::string_view outcome) {
+  std::string line;
+  Append(requester, operation, fields, outcome, &line);
+  Write(line);
+}
+
+void AuditTrail::RecordFailedLogin(const Requester& requester, std::string_view fields) {
+  {
+    const std::lock_guard lock(mutex_);
+    const uint64_t minute = clock_() / 60'000'000;
+    if (std::exchange(minute_, minute) != minute) lines_of_minute_ = 0;
+    if (lines_of_minute_ == kFailedLoginLinesAMinute) {
+      ++counted_logins_;
+      return;
+    }
+    ++lines_of_minute_;
+  }
+  Record(requester, "Login", std::string(fields) + AuditField("count", "1"), kAuditDenied);
+}
+
+void AuditTrail::RecordCountedLogins() {
+  std::unique_lock lock(mutex_);
+  const uint64_t count = std::exchange(counted_logins_, 0);
+  lock.unlock();
+  if (count > 0) Record({}, "Login", AuditField("count", std::to_string(count)), kAuditDenied);
+}
+
+AuditedChange::AuditedChange(AuditTrail* trail, Requester requester, std::string operation, std::string fields)
+    : trail_(trail), requester_(requester), operation_(std::move(operation)), fields_(std::move(fields)) {
+  if (trail_ == nullptr) return;
+  if (requester_.request_id == 0) requester_.request_id = trail_->NewRequestId();
+  trail_->Record(requester_, operation_, fields_, "begun");
+}
+
+void AuditedChange::End(std::string_view outcome) const {
+  if (trail_ != nullptr) trail_->Record(requester_, operation_, fields_, outcome);
+}
+
+}  // namespace dynamo

@@ -1,0 +1,106 @@
+#include "node/api/dynamodb/access/request_audit.h"
+
+#include <boost/json/serialize.hpp>
+
+#include "node/api/dynamodb/errors.h"
+#include "node/api/dynamodb/item_json.h"
+
+namespace dynamo::dynamodb {
+namespace {
+
+// The table that is changed or made, or whose backup or export it is.
+std::string_view ManagedTableOf(const Request& request) {
+  for (const char* member : {"TargetTableName", "TableName", "TableArn", "ResourceArn", "BackupArn"}) {
+    // A client can send members that its operation ignores.
+    if (std::ranges::count(request.members, std::string_view(member), &ShapeMember::name) == 0) continue;
+    const std::string_view resource = TableNameIn(request[member].text());
+    return resource.substr(0, resource.find('/'));
+  }
+  return {};
+}
+
+std::string ParametersOf(const Request& request) {
+  json::object parameters;
+  for (const ShapeMember& member : request.members) {
+    const Parameter given = request[member.name];
+    if (given && member.name != "TableName" && member.name != "ClientToken") parameters[member.name] = *given;
+  }
+  return parameters.empty() ? "" : json::serialize(parameters);
+}
+
+std::string ItemFields(const table::Table& table, std::string_view item) {
+  table::Item key;
+  for (const table::KeyAttribute& attribute : table.schema().key) {
+    if (const auto value = table::AttributeOf(item, attribute.name))
+      table::AppendElement(table::Type::kMap, {attribute.name, *value}, &key);
+  }
+  std::string text;
+  WriteItemJson(key, &text);
+  return AuditField("table", table.definition.name) + AuditField("item", text);
+}
+
+std::string_view ActionOf(table::WriteItem::Kind kind) {
+  switch (kind) {
+    case table::WriteItem::Kind::kUpdate: return "update";
+    case table::WriteItem::Kind::kDelete: return "delete";
+    case table::WriteItem::Kind::kCheck: return "check";
+    default: return "put";
+  }
+}
+
+}  // namespace
+
+AuditedChange AuditManagement(const Request& request) {
+  return {request.env->audit, request.caller->requester, std::string(request.operation),
+          AuditField("table", ManagedTableOf(request)) + AuditField("parameters", ParametersOf(request))};
+}
+
+std::string_view AuditOutcomeOf(const Error& error) {
+  const std::string_view type = TypeOf(error);
+  if (type == kAccessDenied) return kAuditDenied;
+  return type == "InternalServerError" || error.effect == Effect::kPossible ? kAuditUnknown : type;
+}
+
+std::string_view AuditOutcomeOf(const Result<table::Written>& written) {
+  if (!written) return AuditOutcomeOf(written.error());
+  switch (written->outcome) {
+    case table::Written::Outcome::kDone: return kAuditOk;
+    case table::Written::Outcome::kConditionFailed: return "ConditionalCheckFailedException";
+    case table::Written::Outcome::kIndexesBehind: return "ProvisionedThroughputExceededException";
+    case table::Written::Outcome::kLocked: return "TransactionConflictException";
+  }
+  return kAuditUnknown;
+}
+
+std::string_view AuditOutcomeOf(const Result<table::Transacted>& transaction) {
+  if (!transaction) return AuditOutcomeOf(transaction.error());
+  switch (transaction->outcome) {
+    case table::Transacted::Outcome::kCommitted:
+    case table::Transacted::Outcome::kRepeated: return kAuditOk;
+    case table::Transacted::Outcome::kCancelled: return "TransactionCanceledException";
+    case table::Transacted::Outcome::kInProgress: return "TransactionInProgressException";
+    case table::Transacted::Outcome::kOtherRequest: return "IdempotentParameterMismatchException";
+  }
+  return kAuditUnknown;
+}
+
+std::string ItemAudit::FieldsOfWrite(const table::Table& table, const table::WriteItem& write) const {
+  if (!Records(table.definition.name, AuditLevel::kWrites)) return {};
+  return ItemFields(table, write.item) + AuditField("action", ActionOf(write.kind));
+}
+
+std::string ItemAudit::FieldsOfGet(const table::Table& table, std::string_view key) const {
+  return Records(table.definition.name, AuditLevel::kAll) ? ItemFields(table, key) : "";
+}
+
+std::string ItemAudit::FieldsOfPage(std::string_view table, const table::Index* index) const {
+  if (!Records(table, AuditLevel::kAll)) return {};
+  return AuditField("table", table) + AuditField("index", index != nullptr ? std::string_view(index->name) : "");
+}
+
+Status ItemAudit::Write() {
+  if (lines_.empty() || trail_->Write(lines_)) return {};
+  return Fail(Errc::kStorage, "The node cannot write its audit trail. A write may have taken effect");
+}
+
+}  // namespace dynamo::dynamodb

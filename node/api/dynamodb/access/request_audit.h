@@ -1,0 +1,48 @@
+// The lines of the audit trail for one request of the DynamoDB API. No line has an attribute other than a key.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "node/api/dynamodb/request.h"
+
+namespace dynamo::dynamodb {
+
+// For a request that changes a table, a backup or an export.
+AuditedChange AuditManagement(const Request& request);
+
+// The type of the exception, unless the request was denied or may have taken effect.
+std::string_view AuditOutcomeOf(const Error& error);
+std::string_view AuditOutcomeOf(const Result<table::Written>& written);
+std::string_view AuditOutcomeOf(const Result<table::Transacted>& transaction);
+
+// Collects a line for each item or page, and writes them together before the answer is sent.
+class ItemAudit {
+ public:
+  // `trail`: nullptr if the audit is off. All outlive this.
+  ItemAudit(AuditTrail* trail, const Requester* requester, std::string_view operation)
+      : trail_(trail), requester_(requester), operation_(operation) {}
+
+  // These return the fields of a line, or nothing if the access is not recorded.
+  std::string FieldsOfWrite(const table::Table& table, const table::WriteItem& write) const;
+  std::string FieldsOfGet(const table::Table& table, std::string_view key) const;
+  std::string FieldsOfPage(std::string_view table, const table::Index* index) const;
+  // Does nothing without fields.
+  void Add(std::string_view fields, std::string_view outcome) {
+    if (!fields.empty()) trail_->Append(*requester_, operation_, fields, outcome, &lines_);
+  }
+  // kStorage: the log has refused the lines, so the request must not be acknowledged.
+  Status Write();
+
+ private:
+  bool Records(std::string_view table, AuditLevel level) const {
+    return trail_ != nullptr && trail_->RecordsItemsOf(table, level);
+  }
+
+  AuditTrail* const trail_;
+  const Requester* const requester_;
+  const std::string_view operation_;
+  std::string lines_;
+};
+
+}  // namespace dynamo::dynamodb
