@@ -315,7 +315,7 @@ spec:
                       rule: >-
                         [[dyn(self), dyn(oldSelf.orValue(self))].map(c, size(c) - [
                         'admin-port', 'admin-token-file', 'advertise-address', 'allowed-hosts', 'anti-entropy-bytes-per-second', 'anti-entropy-interval-ms',
-                        'anti-entropy-rescan-ms', 'auth-allow-plaintext', 'auth-optional', 'auth-users-file', 'background-bytes-per-second-min',
+                        'anti-entropy-rescan-ms', 'audit', 'audit-tables', 'auth-allow-plaintext', 'auth-optional', 'auth-users-file', 'background-bytes-per-second-min',
                         'backup-bytes-per-second', 'backup-credentials-folder', 'backup-log-backlog-bytes', 'backup-s3-ca-file', 'backup-s3-encryption',
                         'backup-s3-endpoint', 'backup-s3-region', 'capacity', 'clock-ahead-max-ms', 'clock-cache-entries', 'closing', 'config', 'create-timeout-ms',
                         'data-dir', 'departure-grace-ms', 'drain-timeout-ms', 'dynamodb-allowed-origins', 'dynamodb-enforce-throughput', 'dynamodb-port',
@@ -417,6 +417,8 @@ spec:
                     tls-peer-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     auth-users-file: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     auth-allow-plaintext: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
+                    audit: {x-kubernetes-int-or-string: true, pattern: "^(?i:debug|info|warn|warning|error)$|[$][(]", description: See docs/reference/settings.md.}
+                    audit-tables: {x-kubernetes-preserve-unknown-fields: true, description: See docs/reference/settings.md.}
                     secure-referer-check: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     allowed-hosts: {x-kubernetes-preserve-unknown-fields: true, description: See docs/reference/settings.md.}
                     dynamodb-allowed-origins: {x-kubernetes-preserve-unknown-fields: true, pattern: "^$|^[*]$|://|[$][(]", description: See docs/reference/settings.md.}
