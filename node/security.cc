@@ -72,13 +72,13 @@ void Security::Reload() {
     if (reloader != nullptr) reloader->Reload();
   }
   if (auth_) auth_->Reload();
-  if (audit_) audit_->RecordCountedLogins();
+  if (audit_) audit_->RecordCounted();
 }
 
 void Security::Stop() {
   reloading_users_ = {};
   if (users_) users_->Stop();
-  if (audit_) audit_->RecordCountedLogins();
+  if (audit_) audit_->RecordCounted();
 }
 
 }  // namespace dynamo

@@ -186,7 +186,8 @@ http::Client RestClient::NewConnection(const http::Timeouts& timeouts) const {
 
 http::Request RestClient::Complete(http::Request request, const std::string& token) const {
   request.target.insert(0, config_.path);
-  request.headers.emplace_back("Accept", kJsonBody);
+  if (std::ranges::count(request.headers, "Accept", &http::Headers::value_type::first) == 0)
+    request.headers.emplace_back("Accept", kJsonBody);
   if (!token.empty()) request.headers.emplace_back("Authorization", "Bearer " + token);
   return request;
 }

@@ -51,8 +51,8 @@ class RestClient {
                                                   RestClientOptions options = {});
 
   Answer<Object> Get(const Resource& resource, const std::string& namespace_, const std::string& name);
-  // A document that is no object of the API, such as "/openid/v1/jwks".
-  Answer<Object> GetDocument(const std::string& path) { return Call({"GET", path, {}, ""}); }
+  // A document that is no object of the API, such as "/openid/v1/jwks". It may be JSON of any media type.
+  Answer<Object> GetDocument(const std::string& path) { return Call({"GET", path, {{"Accept", "*/*"}}, ""}); }
   // Reads all pages. If a continue token expires, the list starts again, so it is always complete.
   Answer<ObjectList> List(const Resource& resource, const std::string& namespace_, const ListOptions& options = {});
 

@@ -214,8 +214,7 @@ class Reader {
       return Wrong(node, "service_accounts: expected a list of NAMESPACE/NAME");
     for (const YAML::Node& account : accounts) {
       const std::string_view name = Trimmed(account.Scalar());
-      if (!CanNameServiceAccount(name))
-        return Wrong(node, "service_accounts: expected NAMESPACE/NAME" + Quoted(account));
+      if (!CanNameServiceAccount(name)) return Wrong(node, "service_accounts: expected NAMESPACE/NAME for each");
       user->service_accounts.emplace(name);
     }
     user->session_secret = ReadName(node, "session_secret").value_or("");
@@ -406,6 +405,9 @@ Result<Users> Users::Parse(std::string_view text, const std::string& file) {
     Users users;
     users.token_issuer_ = *std::move(issuer);
     users.doubts_ = reader.TakeDoubts();
+    if (!users.token_issuer_ &&
+        std::ranges::any_of(*read, [](const User& user) { return !user.service_accounts.empty(); }))
+      users.doubts_.push_back(file + ": service_accounts cannot log in, since the file has no token_issuer");
     for (User& user : *read) {
       users.decoy_.iterations = std::max(users.decoy_.iterations, user.password.iterations);
       for (const auto& [id, secret] : user.access_keys) users.names_by_access_key_.emplace(id, user.name);

@@ -26,7 +26,7 @@ from harness.nodes import ADMIN_PORT, ADMIN_TOKEN, HTTP_PORT, REDIS_PORT, WITH_R
 HOST = "127.0.144.1"
 DISPATCHER = pathlib.Path(__file__).resolve().parents[2] / "node/api/dynamodb/dispatcher.cc"
 SECRET, PASSWORD, VALUE = "the-secret-of-all-test-users-in-this-file", "a-private-password", "a-private-value"
-FIELD = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*"|[^ "]+)(?: |$)')
+FIELD = re.compile(r'([\w.]+)=("(?:[^"\\]|\\.)*"|[^ "]+)(?: |$)')
 KEY, ITEM = {"id": {"S": "1"}}, {"id": {"S": "1"}, "note": {"S": VALUE}}
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/orders"
 ORDERS, ABSENT = {"TableName": "orders"}, {"TableName": "absent"}
@@ -167,6 +167,17 @@ class OnOneNode(unittest.TestCase):
             self.assertRegex(f"{line['time']} {line['client']} {line['key']}", r"^20\S+Z 127[.\d]+ [0-9a-f]{8}$")
         return answer, lines
 
+    def await_counted(self, name: str | None, count: int) -> list[dict[str, str]]:
+        """Returns the lines of the user once they stand for so many requests."""
+        lines: list[dict[str, str]] = []
+
+        def are_complete() -> bool:
+            lines.extend(line for line in self.new_lines() if line.get("user") == name and line["outcome"] == "denied")
+            return sum(int(line.get("count", 1)) for line in lines) == count
+
+        wait_until(are_complete, minutes=1)
+        return lines
+
     def brief(self, *names: str) -> list[tuple[str | None, ...]]:
         return [tuple(line.get(name) for name in names) for line in self.new_lines()]
 
@@ -185,7 +196,27 @@ class DefaultLevel(OnOneNode):
             with self.subTest(operation):
                 answer, lines = self.lines_of(operation, request | {"Unknown": VALUE})
                 self.assertEqual([(line["table"], line["outcome"]) for line in lines], [(table, "begun"), (table, answer.get("error", "ok"))])
-                self.assertEqual(json.loads(lines[0].get("parameters", "{}")), {name: request[name] for name in request.keys() - {"TableName"}})
+                self.assertEqual({name for name in lines[0] if "." in name}, {f"parameters.{name}" for name in request.keys() - {"TableName"}})
+
+    def test_padding_hides_no_parameter(self) -> None:
+        unused = [{"AttributeName": f"{number}" * 120, "AttributeType": "S", "Unknown": VALUE} for number in range(10, 60)]
+        lines = self.lines_of("UpdateTable", ORDERS | {"AttributeDefinitions": unused, "DeletionProtectionEnabled": False})[1]
+        self.assertEqual(lines[0]["parameters.DeletionProtectionEnabled"], "false")
+        ask_admin("PUT", "/operations/padded", {"note": VALUE * 1000, "url": f"id:{SECRET}@bucket", "type": "create-bucket-type", "name": "shown"})
+        self.assertEqual(self.new_lines()[0]["parameters.name"], "shown")
+
+    def test_a_start_lists_the_users(self) -> None:
+        self.cluster.restart([self.node])
+        self.assertIn(("LoadUser", "clerk", "dynamodb.put:tables/ord*"), self.brief("operation", "name", "grants"))
+
+    def test_a_user_without_the_grant_cannot_flood_the_log(self) -> None:
+        self.change_users(user("idle"))
+        idle = client_of("idle")
+        for _ in range(2500):
+            idle.send("TagResource", {"ResourceArn": ARN, "Tags": [{"Key": "padding", "Value": VALUE}]})
+        lines = self.await_counted("idle", 2500)
+        self.assertLess(len(lines), 2100)
+        self.change_users()
 
     def test_items_and_descriptions_have_no_line(self) -> None:
         for operation, request in (WRITES | READS_OF_KEYS | {"DescribeTable": ORDERS, "ListTables": {}}).items():
@@ -261,12 +292,12 @@ class DefaultLevel(OnOneNode):
         guesser = client_of("ann", "another secret")
         for _ in range(500):
             guesser.send("ListTables", {})
+        lines = self.await_counted("ann", 500)
+        self.assertEqual(lines[0]["error"], "InvalidSignatureException")
+        self.assertLess(len(lines), 200)
         ask_admin("GET", "/members", token="another token")
         ask(HTTP_PORT, "GET", "/ping", None, {"Authorization": basic(PASSWORD, "ann")})
-        lines: list[dict[str, str]] = []
-        wait_until(lambda: lines.extend(self.new_lines()) or sum(int(line["count"]) for line in lines) == 502, minutes=1)
-        self.assertEqual((lines[0]["user"], lines[0]["error"]), ("ann", "InvalidSignatureException"))
-        self.assertLess(len(lines), 200)
+        self.assertEqual(self.brief("api", "operation", "user"), [("admin", "Login", None), ("http", "Login", None)])
 
 
 class LevelWrites(OnOneNode):
@@ -291,6 +322,16 @@ class LevelWrites(OnOneNode):
     def test_other_tables_have_no_line(self) -> None:
         self.lines_of("CreateTable", table_with("words", id="S"))
         self.assertEqual(self.lines_of("PutItem", {"TableName": "words", "Item": ITEM}), ({}, []))
+
+    def test_with_a_full_log_no_further_write_takes_effect(self) -> None:
+        self.node.prefix = ["sh", "-c", 'exec "$@" 2>/dev/full', "sh"]
+        self.cluster.restart([self.node])
+        self.node.prefix = []
+        self.addCleanup(self.cluster.restart, [self.node])
+        ann, key = client_of("ann"), {"id": {"S": "unwritten"}}
+        self.assertEqual(ann.send("PutItem", ORDERS | {"Item": key})["error"], "ServiceUnavailable")
+        self.assertEqual(ann.send("TransactWriteItems", {"TransactItems": [{"Put": ORDERS | {"Item": key}}]})["error"], "ServiceUnavailable")
+        self.assertEqual(ann.call("GetItem", **ORDERS, Key=key, ConsistentRead=True), {})
 
     def test_after_a_kill_each_acknowledged_write_has_its_line(self) -> None:
         acknowledged: list[str] = []
@@ -378,7 +419,8 @@ class Tokens(OnOneNode):
                 self.assertEqual(answer.get("Code"), code)
                 self.assertIn(words, answer["Message"])
         self.assertEqual(tokens.log_in(HOST, token(), user="ann")["Code"], "AccessDenied")
-        self.assertEqual(tokens.log_in(HOST, token(), Policy="{}")["Code"], "ValidationError")
+        for policy in ("Policy", "PolicyArns.member.2.arn"):
+            self.assertEqual(tokens.log_in(HOST, token(), "shop", None, **{policy: "{}"})["Code"], "ValidationError")
 
     def test_changed_credentials_are_refused(self) -> None:
         files, other = self.new_login(), self.new_login()

@@ -51,6 +51,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The disk of {{ $labels.namespace }}/{{ $labels.pod }} has failed or stalled: the node rejects all writes'
+      - alert: DynamoAuditLinesLost
+        expr: sum by (namespace, cluster, pod) (increase(dynamo_audit_lines_lost_total[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The log of {{ $labels.namespace }}/{{ $labels.pod }} refuses lines of the audit trail'
       - alert: DynamoClocksApart
         expr: max by (namespace, cluster) (dynamo_clock_difference_max_ms) > 10000
         for: 5m

@@ -150,7 +150,11 @@ Async<HttpAnswer> AdminApi::AnswerOn(std::shared_ptr<Connection> connection, Htt
                                      std::string administrator) {
   const bool for_client = std::string_view(request.target()).starts_with(kClientPath);
   if (for_client || !ReadsOnly(request.method())) {
-    if (auto refusal = RefuseCrossSiteRequest(request)) co_return std::move(*refusal);
+    std::optional<HttpResponse> refusal = RefuseCrossSiteRequest(request);
+    if (refusal && sources_.audit != nullptr)
+      sources_.audit->RecordDenial({"admin", connection->stream().ClientAddress(), administrator}, "CrossSiteRequest",
+                                   "");
+    if (refusal) co_return std::move(*refusal);
   }
   if (for_client && clients != nullptr) {
     co_return co_await AnswerClient(std::move(connection), clients, std::move(request));

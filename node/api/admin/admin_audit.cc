@@ -1,20 +1,43 @@
 #include "node/api/admin/admin_audit.h"
 
-#include <boost/json/serialize.hpp>
-
+#include "common/admin/cancel_backup.h"
+#include "common/admin/exports.h"
+#include "common/admin/sites.h"
+#include "common/admin/types.h"
 #include "node/api/http/json_text.h"
 
 namespace dynamo {
 namespace {
 
+// A member that no operation reads may hold anything, such as a secret under a guessed name.
+template <class... Bodies>
+bool IsReadByAnyOf(std::string_view member) {
+  bool is_read = false;
+  auto compare = [&](std::string_view name, const auto& /*field*/) { is_read |= name == member; };
+  (Bodies().Visit(compare), ...);
+  return is_read;
+}
+
+bool IsAdminParameter(std::string_view member) {
+  return IsReadByAnyOf<admin::CreateOperation, admin::CreateTypeOperation, admin::ChangeTypeOperation,
+                       admin::MemberOperation, admin::LossOperation, admin::SiteOperation, admin::RepairOperation,
+                       admin::BackupOperation, admin::CancelBackupOperation, admin::BackupLogSettings,
+                       admin::ExportOrder>(member);
+}
+
 // The node refuses a URL with credentials, but only after the first line.
-void RemoveCredentialsOfUrls(boost::json::object* parameters) {
-  for (boost::json::key_value_pair& parameter : *parameters) {
-    boost::json::string* const text = parameter.value().if_string();
-    const size_t scheme = text != nullptr ? text->find("://") : boost::json::string::npos;
-    if (scheme == boost::json::string::npos || text->starts_with("file://")) continue;
-    if (text->find_first_of("@?") != boost::json::string::npos) text->replace(scheme, text->size(), "://...");
+bool MayHaveCredentials(const boost::json::value& url) {
+  return !url.is_string() || (!url.get_string().starts_with("file:///") &&
+                              url.get_string().find_first_of("@?") != boost::json::string::npos);
+}
+
+std::string FieldsOfParameters(const boost::json::object& body) {
+  std::string fields;
+  for (const auto& [name, value] : body) {
+    if (!IsAdminParameter(name) || name == "token") continue;
+    fields += AuditParameter(name, name == "url" && MayHaveCredentials(value) ? boost::json::value("(hidden)") : value);
   }
+  return fields;
 }
 
 std::string_view PathOfRequest(const HttpRequest& request) {
@@ -36,12 +59,11 @@ AuditedChange AuditAdminChange(AuditTrail* trail, Requester requester, const Htt
   const std::string_view path = PathOfRequest(request);
   std::string operation(path.substr(path.rfind('/') + 1));
   std::string fields = AuditField("path", path);
-  Result<boost::json::value> body = ParseJson(request.body());
-  if (boost::json::object* const parameters = body ? body->if_object() : nullptr) {
+  const Result<boost::json::value> body = ParseJson(request.body());
+  if (const boost::json::object* const parameters = body ? body->if_object() : nullptr) {
     const boost::json::value* const type = parameters->if_contains("type");
     if (path.contains("/operations/") && type != nullptr && type->is_string()) operation = type->get_string();
-    RemoveCredentialsOfUrls(parameters);
-    fields += AuditField("parameters", serialize(*parameters));
+    fields += FieldsOfParameters(*parameters);
   }
   return {trail, requester, std::move(operation), std::move(fields)};
 }

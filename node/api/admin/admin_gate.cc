@@ -33,7 +33,7 @@ Async<std::optional<HttpResponse>> AdminGate::RefuseUser(const HttpRequest& head
   administrator_ = user->name;
   if (user->MayAll()) co_return std::nullopt;
   if (env_->audit != nullptr)
-    env_->audit->Record({"admin", connection_->stream().ClientAddress(), user->name}, "Login", "", kAuditDenied);
+    env_->audit->RecordFailedLogin({"admin", connection_->stream().ClientAddress(), user->name});
   co_return NoAdministrator();
 }
 

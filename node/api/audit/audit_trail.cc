@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <iterator>
 #include <utility>
 
@@ -72,7 +73,12 @@ std::string AuditField(std::string_view name, std::string_view value) {
   return field;
 }
 
-std::string FingerprintOf(std::string_view key_id) { return ToHex(Sha256Of(key_id).substr(0, 4)); }
+std::string AuditParameter(std::string_view name, const boost::json::value& value) {
+  const bool is_text = value.is_string() && !value.get_string().empty();
+  return AuditField(fmt::format("parameters.{}", name), is_text ? std::string(value.get_string()) : serialize(value));
+}
+
+std::string FingerprintOf(std::string_view text) { return ToHex(Sha256Of(text).substr(0, 4)); }
 
 AuditTrail::AuditTrail(AuditOptions options, Sink sink, WallClock clock, Metrics* metrics)
     : options_(std::move(options)),
@@ -107,11 +113,23 @@ void AuditTrail::Append(const Requester& requester, std::string_view operation, 
   *lines += '\n';
 }
 
+bool AuditTrail::TakesLines() {
+  if (unreported_losses_ == 0) return true;
+  const std::lock_guard lock(mutex_);
+  const uint64_t losses = unreported_losses_;
+  if (losses == 0) return true;
+  std::string line = "\n";  // The log may end within a line.
+  Append({}, "ResumeAudit", AuditField("lost", std::to_string(losses)), kAuditOk, &line);
+  if (!sink_(line)) return false;
+  unreported_losses_ -= losses;
+  return true;
+}
+
 bool AuditTrail::Write(std::string_view lines) {
-  if (ends_within_a_line_ && sink_("\n")) ends_within_a_line_ = false;
-  if (sink_(lines)) return true;
-  ends_within_a_line_ = true;
-  lost_total_.Add(std::ranges::count(lines, '\n'));
+  if (TakesLines() && sink_(lines)) return true;
+  const auto count = static_cast<uint64_t>(std::ranges::count(lines, '\n'));
+  unreported_losses_ += count;
+  lost_total_.Add(count);
   return false;
 }
 
@@ -122,25 +140,45 @@ void AuditTrail::Record(const Requester& requester, std::string_view operation, 
   Write(line);
 }
 
-void AuditTrail::RecordFailedLogin(const Requester& requester, std::string_view fields) {
-  {
-    const std::lock_guard lock(mutex_);
-    const uint64_t minute = clock_() / 60'000'000;
-    if (std::exchange(minute_, minute) != minute) lines_of_minute_ = 0;
-    if (lines_of_minute_ == kFailedLoginLinesAMinute) {
-      ++counted_logins_;
-      return;
-    }
-    ++lines_of_minute_;
-  }
-  Record(requester, "Login", std::string(fields) + AuditField("count", "1"), kAuditDenied);
+bool AuditTrail::IsWithinLimit(Kind kind, uint64_t lines_a_minute) {
+  const uint64_t minute = clock_() / 60'000'000;
+  const std::lock_guard lock(mutex_);
+  Tally& tally = tallies_[std::move(kind)];
+  if (std::exchange(tally.minute, minute) != minute) tally.lines = 0;
+  const bool is_within = tally.lines < lines_a_minute;
+  ++(is_within ? tally.lines : tally.counted);
+  return is_within;
 }
 
-void AuditTrail::RecordCountedLogins() {
+void AuditTrail::RecordFailedLogin(const Requester& requester, std::string_view fields) {
+  if (IsWithinLimit({std::string(requester.api), std::string(requester.user), "Login", kAuditDenied},
+                    kFailedLoginLinesAMinute))
+    Record(requester, "Login", fields, kAuditDenied);
+}
+
+void AuditTrail::RecordLogin(const Requester& requester, std::string_view operation, std::string_view fields) {
+  if (IsWithinLimit({std::string(requester.api), std::string(requester.user), "Login", kAuditOk},
+                    kRepeatedLinesAMinute))
+    Record(requester, operation, fields, kAuditOk);
+}
+
+void AuditTrail::RecordDenial(const Requester& requester, std::string_view operation, std::string_view fields) {
+  if (IsWithinLimit({std::string(requester.api), std::string(requester.user), "Request", kAuditDenied},
+                    kRepeatedLinesAMinute))
+    Record(requester, operation, fields, kAuditDenied);
+}
+
+void AuditTrail::RecordCounted() {
+  std::string lines;
   std::unique_lock lock(mutex_);
-  const uint64_t count = std::exchange(counted_logins_, 0);
+  for (auto& [kind, tally] : tallies_) {
+    if (tally.counted == 0) continue;
+    const std::string count = AuditField("count", std::to_string(std::exchange(tally.counted, 0)));
+    Append({.api = kind.api, .user = kind.user}, kind.operation, count, kind.outcome, &lines);
+  }
+  std::erase_if(tallies_, [minute = clock_() / 60'000'000](const auto& each) { return each.second.minute != minute; });
   lock.unlock();
-  if (count > 0) Record({}, "Login", AuditField("count", std::to_string(count)), kAuditDenied);
+  if (!lines.empty()) Write(lines);
 }
 
 AuditedChange::AuditedChange(AuditTrail* trail, Requester requester, std::string operation, std::string fields)

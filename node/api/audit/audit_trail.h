@@ -5,8 +5,10 @@
 #pragma once
 
 #include <atomic>
+#include <boost/json/value.hpp>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -36,8 +38,10 @@ std::string_view AuditOutcomeOf(const Status& status);
 
 // " name=value", or nothing for an empty value. A long value is cut.
 std::string AuditField(std::string_view name, std::string_view value);
+// " parameters.NAME=VALUE". Each parameter is a field, so that a long one cuts off no other.
+std::string AuditParameter(std::string_view name, const boost::json::value& value);
 // The first eight hexadecimal digits of the SHA-256.
-std::string FingerprintOf(std::string_view key_id);
+std::string FingerprintOf(std::string_view text);
 
 // Thread-safe.
 class AuditTrail {
@@ -45,7 +49,7 @@ class AuditTrail {
   // Writes whole lines without others between them. False: some of the bytes are lost.
   using Sink = std::function<bool(std::string_view lines)>;
   using WallClock = std::function<WallMicros()>;
-  static constexpr uint64_t kFailedLoginLinesAMinute = 60;
+  static constexpr uint64_t kFailedLoginLinesAMinute = 60, kRepeatedLinesAMinute = 1000;
 
   // The level is not kOff. `metrics` outlives this.
   AuditTrail(AuditOptions options, Sink sink, WallClock clock, Metrics* metrics);
@@ -64,23 +68,42 @@ class AuditTrail {
               std::string* lines);
   bool Write(std::string_view lines);
 
-  // Any client can cause these. Beyond the limit of a minute, they are only counted.
+  // False while the log refuses lines. Once it takes them again, the first one says how many are lost.
+  bool TakesLines();
+
+  // A client needs no grant to cause these three, and could push all other lines out of a rotated log. So each user has
+  // a limit for a minute at each API, beyond which they are only counted. `requester.user` is empty, or a known user.
   void RecordFailedLogin(const Requester& requester, std::string_view fields = {});
-  // Writes one line for those that were only counted. Call it every few seconds.
-  void RecordCountedLogins();
+  void RecordLogin(const Requester& requester, std::string_view operation, std::string_view fields);
+  void RecordDenial(const Requester& requester, std::string_view operation, std::string_view fields);
+  // Writes a line for each count. Call it every few seconds.
+  void RecordCounted();
 
  private:
+  // The lines that share a limit. `operation` and `outcome` are literals.
+  struct Kind {
+    std::string api, user;
+    std::string_view operation, outcome;
+
+    friend auto operator<=>(const Kind&, const Kind&) = default;
+  };
+  struct Tally {
+    uint64_t minute = 0, lines = 0, counted = 0;
+  };
+
   bool IsListed(std::string_view table) const;
+  // False: the line is counted instead.
+  bool IsWithinLimit(Kind kind, uint64_t lines_a_minute);
 
   const AuditOptions options_;
   const Sink sink_;
   const WallClock clock_;
   Counter& lost_total_;
   std::atomic<uint64_t> next_request_id_;
-  std::atomic<bool> ends_within_a_line_ = false;
+  std::atomic<uint64_t> unreported_losses_ = 0;
 
-  std::mutex mutex_;  // Guards the following members.
-  uint64_t minute_ = 0, lines_of_minute_ = 0, counted_logins_ = 0;
+  std::mutex mutex_;
+  std::map<Kind, Tally> tallies_;  // Guarded by the mutex.
 };
 
 // A change that has a line before it begins, so that no crash hides it, and another one with its outcome.

@@ -15,6 +15,42 @@ constexpr std::array<const char*, 4> kApiNames = {"http", "pb", "redis", "dynamo
 
 std::string_view NameOfApi(ClientAuth::Api api) { return kApiNames[static_cast<size_t>(api)]; }
 
+// "dynamodb.read+dynamodb.put:tables/shop-*".
+std::string TextOfGrant(const Grant& grant) {
+  std::vector<std::string_view> names;
+  names.reserve(grant.permissions.size());
+  for (const Permission permission : grant.permissions) names.push_back(PermissionName(permission));
+  return fmt::format("{}:{}{}{}{}", fmt::join(names, "+"), grant.type.value_or("*"), grant.bucket ? "/" : "",
+                     grant.bucket.value_or(""), grant.match == Grant::Match::kPrefix ? "*" : "");
+}
+
+// What the user may do, and who can act as it.
+std::string FieldsOfUser(const User& user) {
+  std::vector<std::string> keys, grants;
+  keys.reserve(user.access_keys.size());
+  grants.reserve(user.grants.size());
+  for (const auto& [id, secret] : user.access_keys) keys.push_back(FingerprintOf(id));
+  for (const Grant& grant : user.grants) grants.push_back(TextOfGrant(grant));
+  return AuditField("name", user.name) + AuditField("keys", fmt::to_string(fmt::join(keys, ","))) +
+         AuditField("service_accounts", fmt::to_string(fmt::join(user.service_accounts, ","))) +
+         AuditField("grants", fmt::to_string(fmt::join(grants, ",")));
+}
+
+std::string FieldsOfIssuer(const Users& users) {
+  const std::optional<TokenIssuer>& issuer = users.token_issuer();
+  if (!issuer) return {};
+  return AuditField("issuer", issuer->issuer) + AuditField("audience", issuer->audience) +
+         AuditField("keys", FingerprintOf(fmt::to_string(fmt::join(issuer->keys, ""))));
+}
+
+constexpr Requester kUsersFile{"users-file"};
+
+// The file may have changed while the node was down.
+void AuditFirstUsers(const Users& users, AuditTrail* audit) {
+  for (const auto& [name, user] : users.by_name()) audit->Record(kUsersFile, "LoadUser", FieldsOfUser(user), kAuditOk);
+  if (users.token_issuer()) audit->Record(kUsersFile, "LoadTokenIssuer", FieldsOfIssuer(users), kAuditOk);
+}
+
 std::string_view OperationOf(UserChange::Kind kind) {
   switch (kind) {
     case UserChange::Kind::kAdded: return "AddUser";
@@ -41,6 +77,7 @@ Result<std::unique_ptr<ClientAuth>> ClientAuth::Open(std::string users_file, Opt
                                                      Logger log) {
   auto reloader = UserReloader::Open(std::move(users_file), metrics, std::move(log));
   if (!reloader) return Fail(std::move(reloader.error()));
+  if (options.audit != nullptr) AuditFirstUsers(*(*reloader)->users(), options.audit);
   return std::unique_ptr<ClientAuth>(new ClientAuth(std::move(*reloader), options, metrics));
 }
 
@@ -93,7 +130,7 @@ std::optional<std::string> ClientAuth::Deny(Api api, const AskAddress& client, c
   CountDenial(api);
   if (options_.audit != nullptr) {
     const std::string fields = AuditField("type", target.type) + AuditField("bucket", target.bucket);
-    options_.audit->Record({NameOfApi(api), client(), identity.name}, PermissionName(permission), fields, kAuditDenied);
+    options_.audit->RecordDenial({NameOfApi(api), client(), identity.name}, PermissionName(permission), fields);
   }
   return DenialText(identity.name, permission, target);
 }
@@ -103,13 +140,14 @@ void ClientAuth::Reload() {
   reloader_->Reload();
   const auto after = reloader_->users();
   if (options_.audit == nullptr || after == before) return;
-  const Requester file{"users-file"};
   for (const UserChange& change : ChangesBetween(*before, *after)) {
-    const std::string fields =
-        AuditField("name", change.name) + AuditField("changed", fmt::to_string(fmt::join(change.fields, ",")));
-    options_.audit->Record(file, OperationOf(change.kind), fields, kAuditOk);
+    const User* const user = after->Find(change.name);
+    const std::string fields = (user != nullptr ? FieldsOfUser(*user) : AuditField("name", change.name)) +
+                               AuditField("changed", fmt::to_string(fmt::join(change.fields, ",")));
+    options_.audit->Record(kUsersFile, OperationOf(change.kind), fields, kAuditOk);
   }
-  if (before->token_issuer() != after->token_issuer()) options_.audit->Record(file, "ChangeTokenIssuer", "", kAuditOk);
+  if (before->token_issuer() != after->token_issuer())
+    options_.audit->Record(kUsersFile, "ChangeTokenIssuer", FieldsOfIssuer(*after), kAuditOk);
 }
 
 }  // namespace dynamo

@@ -60,14 +60,16 @@ Async<> DynamodbApi::Serve(std::shared_ptr<Connection> connection) {
 Async<std::optional<HttpResponse>> DynamodbApi::Authorize(std::shared_ptr<Client> client, const HttpRequest& head) {
   client->origin = dynamodb::AllowedOrigin(env_->dynamodb_origins, head);
   if (env_->auth == nullptr || !MayHaveLargeBody(head)) co_return std::nullopt;
-  const Result<dynamodb::Caller> caller = parts_->signatures.Verify(head, /*has_body=*/false);
-  if (caller && (caller->user == nullptr || ClientAuth::MayUseSharedMemory(*caller->user))) co_return std::nullopt;
   client->request_id = env_->random->rng().Next();
-  if (caller)
-    co_return Respond(dynamodb::Refuse(dynamodb::kAccessDenied, "A user without grants may send a body of 64 KiB"),
-                      *client);
-  OnFailedLogin(*client, head, caller.error());
-  co_return Respond(Fail(caller.error()), *client);
+  const Result<dynamodb::Caller> caller = parts_->signatures.Verify(head, /*has_body=*/false, RequesterOf(*client));
+  if (!caller) {
+    OnFailedLogin(*client, head, caller.error());
+    co_return Respond(Fail(caller.error()), *client);
+  }
+  if (caller->user == nullptr || ClientAuth::MayUseSharedMemory(*caller->user)) co_return std::nullopt;
+  if (env_->audit != nullptr) env_->audit->RecordDenial(caller->requester, "LargeRequest", "");
+  co_return Respond(dynamodb::Refuse(dynamodb::kAccessDenied, "A user without grants may send a body of 64 KiB"),
+                    *client);
 }
 
 void DynamodbApi::OnFailedLogin(const Client& client, const HttpRequest& request, const Error& error) const {
@@ -88,7 +90,8 @@ Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Client> client, HttpReques
     co_return AnswerOtherMethod(*client, request);
   }
   const bool is_for_sts = dynamodb::ServiceOf(request) == "sts";
-  if (const dynamodb::StsForm form(request.body()); is_for_sts && form.AsksForLogin()) {
+  const dynamodb::StsForm form(is_for_sts ? std::string_view(request.body()) : "");
+  if (form.AsksForLogin()) {
     const bool has_tls = client->connection->stream().secured();
     co_return RespondAsSts(AssumeRoleWithWebIdentity(*env_, form, RequesterOf(*client), has_tls), request_id);
   }
@@ -104,7 +107,7 @@ Async<HttpAnswer> DynamodbApi::Answer(std::shared_ptr<Client> client, HttpReques
   } else {
     client->connection->OnServed(env_->auth == nullptr ? Login::kNotAsked : Login::kAnonymous);
   }
-  if (is_for_sts) co_return RespondAsSts(GetCallerIdentity(dynamodb::StsForm(request.body()), *caller), request_id);
+  if (is_for_sts) co_return RespondAsSts(GetCallerIdentity(form, *caller), request_id);
   const std::string_view target = request[kTargetHeader];
   // A large answer has waited for its memory, so the server sends it in any case, as after any POST.
   co_return Respond(co_await parts_->dispatcher.Serve(target, std::move(request.body()), &*caller), *client);

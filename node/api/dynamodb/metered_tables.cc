@@ -124,8 +124,9 @@ Async<> MeteredTables::BeginTogether(std::vector<Call>* calls, TimePoint deadlin
 }
 
 Async<Result<table::Written>> MeteredTables::Write(table::TablePtr table, table::WriteItem write, TimePoint deadline) {
-  const Status admitted = throughput_->AdmitWrite(*table);
+  Status admitted = throughput_->AdmitWrite(*table);
   Call call = BeginWrite(table, write, /*factor=*/1);
+  if (admitted) admitted = audit_->AdmitWrite(call.audit_fields);
   if (admitted && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
   Result<table::Written> written = admitted.map([] { return table::Written(); });
   if (admitted) written = co_await tables_->Write(std::move(table), std::move(write), deadline);
@@ -185,7 +186,7 @@ Async<Result<table::ItemPage>> MeteredTables::Read(table::TablePtr table, table:
   Call call =
       BeginRead(table, index, PartitionKeyOf(request.range, index != nullptr ? index->key : table->schema().key),
                 CapacityOfRead(1, consistent));
-  call.audit_fields = audit_->FieldsOfPage(table->definition.name, index);
+  call.audit_fields = audit_->FieldsOfPage(table->definition.name, index, call.counted.target.key.value_or(""));
   if (page && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
   if (page) page = co_await tables_->Read(std::move(table), std::move(request), deadline);
   if (page) {
@@ -209,6 +210,9 @@ Async<Result<table::Transacted>> MeteredTables::Transact(std::vector<table::Tabl
   std::vector<Call> calls;
   calls.reserve(writes.size());
   for (const auto& [table, write] : writes) calls.push_back(BeginWrite(table, write, kUnitsInTransaction));
+  for (const Call& call : calls) {
+    if (done) done = audit_->AdmitWrite(call.audit_fields).map([] { return table::Transacted(); });
+  }
   if (done) co_await BeginTogether(&calls, deadline);
   if (done) done = co_await tables_->Transact(std::move(writes), std::move(token), deadline);
   for (size_t i = 0; i < calls.size(); ++i) {
@@ -252,7 +256,7 @@ Async<Result<std::vector<std::optional<table::Got>>>> MeteredTables::GetTogether
 Async<Result<table::ShardPage>> MeteredTables::ReadShard(table::ShardCursor cursor, uint32_t limit,
                                                          TimePoint deadline) {
   Call call{account_.Begin(operation_, /*writes=*/false, {usage::kTable, cursor.table})};
-  call.audit_fields = audit_->FieldsOfPage(cursor.table, nullptr);
+  call.audit_fields = audit_->FieldsOfPage(cursor.table, nullptr, "");
   if (call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
   Result<table::ShardPage> page = co_await tables_->ReadShard(std::move(cursor), limit, deadline);
   if (page) {

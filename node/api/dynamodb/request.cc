@@ -48,7 +48,7 @@ Status Request::Authorize(Permission permission, std::string_view table) const {
   Status allowed = CheckPermission(permission, table);
   if (allowed || env->audit == nullptr) return allowed;
   const std::string fields = AuditField("table", table) + AuditField("permission", PermissionName(permission));
-  env->audit->Record(caller->requester, operation, fields, kAuditDenied);
+  env->audit->RecordDenial(caller->requester, operation, fields);
   return allowed;
 }
 

@@ -96,6 +96,19 @@ tests:
           - exp_labels: {namespace: shop, cluster: demo, pod: demo-a-0, severity: critical}
             exp_annotations: {summary: "The disk of shop/demo-a-0 has failed or stalled: the node rejects all writes"}
 
+  - name: a log is full
+    interval: 1m
+    input_series:
+      - {series: 'dynamo_audit_lines_lost_total{namespace="shop",cluster="demo",pod="demo-a-0"}', values: '0x9 3x30'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: DynamoAuditLinesLost, exp_alerts: []}
+      - eval_time: 12m
+        alertname: DynamoAuditLinesLost
+        exp_alerts:
+          - exp_labels: {namespace: shop, cluster: demo, pod: demo-a-0, severity: critical}
+            exp_annotations: {summary: "The log of shop/demo-a-0 refuses lines of the audit trail"}
+      - {eval_time: 30m, alertname: DynamoAuditLinesLost, exp_alerts: []}
+
   - name: a clock is wrong
     interval: 1m
     input_series:

@@ -114,7 +114,8 @@ void Chaos::Supervise() {
       // The node refuses writes for some seconds, so that its peers notice.
       const bool refuses = node.running() && node.disk().refuses_writes() && rare_rng_.Chance(kRefusesLongEnough);
       if (!failed && !node.stopped_itself() && !refuses) continue;
-      Say(fmt::format("node {} is started again", i));
+      Say(fmt::format("node {} is started again{}", i,
+                      failed ? " after: " + node.start_outcome().error().message : ""));
       Restart(i);
     }
     Supervise();

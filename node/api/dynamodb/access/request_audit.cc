@@ -1,7 +1,5 @@
 #include "node/api/dynamodb/access/request_audit.h"
 
-#include <boost/json/serialize.hpp>
-
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/item_json.h"
 
@@ -19,13 +17,36 @@ std::string_view ManagedTableOf(const Request& request) {
   return {};
 }
 
+// A member that the operation ignores may hold anything.
+json::value WithoutUnknownMembers(const Shape& shape, Parameter value) {
+  if (shape.kind == Shape::Kind::kList) {
+    json::array elements;
+    for (const Parameter element : value.elements()) {
+      if (element) elements.push_back(WithoutUnknownMembers(*shape.element, element));
+    }
+    return elements;
+  }
+  if (shape.kind != Shape::Kind::kStructure) return *value;
+  json::object members;
+  for (const ShapeMember& member : shape.members) {
+    if (value[member.name]) members[member.name] = WithoutUnknownMembers(*member.shape, value[member.name]);
+  }
+  return members;
+}
+
 std::string ParametersOf(const Request& request) {
-  json::object parameters;
+  std::string fields;
   for (const ShapeMember& member : request.members) {
     const Parameter given = request[member.name];
-    if (given && member.name != "TableName" && member.name != "ClientToken") parameters[member.name] = *given;
+    if (given && member.name != "TableName" && member.name != "ClientToken")
+      fields += AuditParameter(member.name, WithoutUnknownMembers(*member.shape, given));
   }
-  return parameters.empty() ? "" : json::serialize(parameters);
+  return fields;
+}
+
+bool MayChangeTable(const User* user, std::string_view table) {
+  return user == nullptr || user->May(Permission::kManageTable, {kTablesType, table}) ||
+         user->May(Permission::kReplicateTable, {kTablesType, table});
 }
 
 std::string ItemFields(const table::Table& table, std::string_view item) {
@@ -50,9 +71,11 @@ std::string_view ActionOf(table::WriteItem::Kind kind) {
 
 }  // namespace
 
-AuditedChange AuditManagement(const Request& request) {
-  return {request.env->audit, request.caller->requester, std::string(request.operation),
-          AuditField("table", ManagedTableOf(request)) + AuditField("parameters", ParametersOf(request))};
+std::optional<AuditedChange> AuditManagement(const Request& request) {
+  const std::string_view table = ManagedTableOf(request);
+  if (request.env->audit == nullptr || !MayChangeTable(request.caller->user.get(), table)) return std::nullopt;
+  return AuditedChange(request.env->audit, request.caller->requester, std::string(request.operation),
+                       AuditField("table", table) + ParametersOf(request));
 }
 
 std::string_view AuditOutcomeOf(const Error& error) {
@@ -93,9 +116,17 @@ std::string ItemAudit::FieldsOfGet(const table::Table& table, std::string_view k
   return Records(table.definition.name, AuditLevel::kAll) ? ItemFields(table, key) : "";
 }
 
-std::string ItemAudit::FieldsOfPage(std::string_view table, const table::Index* index) const {
+std::string ItemAudit::FieldsOfPage(std::string_view table, const table::Index* index,
+                                    std::string_view partition_key) const {
   if (!Records(table, AuditLevel::kAll)) return {};
-  return AuditField("table", table) + AuditField("index", index != nullptr ? std::string_view(index->name) : "");
+  // The key of an index is the value of an attribute.
+  return AuditField("table", table) +
+         (index != nullptr ? AuditField("index", index->name) : AuditField("partition", partition_key));
+}
+
+Status ItemAudit::AdmitWrite(std::string_view fields) const {
+  if (fields.empty() || trail_->TakesLines()) return {};
+  return Fail(Errc::kUnavailable, "The node cannot write its audit trail, and so has changed nothing");
 }
 
 Status ItemAudit::Write() {

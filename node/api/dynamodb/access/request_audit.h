@@ -1,6 +1,7 @@
 // The lines of the audit trail for one request of the DynamoDB API. No line has an attribute other than a key.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -8,8 +9,9 @@
 
 namespace dynamo::dynamodb {
 
-// For a request that changes a table, a backup or an export.
-AuditedChange AuditManagement(const Request& request);
+// For a request that changes a table, a backup or an export. nullopt: the audit is off, or the request will be refused
+// since its user may not change the table.
+std::optional<AuditedChange> AuditManagement(const Request& request);
 
 // The type of the exception, unless the request was denied or may have taken effect.
 std::string_view AuditOutcomeOf(const Error& error);
@@ -26,7 +28,9 @@ class ItemAudit {
   // These return the fields of a line, or nothing if the access is not recorded.
   std::string FieldsOfWrite(const table::Table& table, const table::WriteItem& write) const;
   std::string FieldsOfGet(const table::Table& table, std::string_view key) const;
-  std::string FieldsOfPage(std::string_view table, const table::Index* index) const;
+  std::string FieldsOfPage(std::string_view table, const table::Index* index, std::string_view partition_key) const;
+  // Before a write with these fields. kUnavailable: the log refuses lines.
+  Status AdmitWrite(std::string_view fields) const;
   // Does nothing without fields.
   void Add(std::string_view fields, std::string_view outcome) {
     if (!fields.empty()) trail_->Append(*requester_, operation_, fields, outcome, &lines_);

@@ -21,7 +21,7 @@ std::string_view StartOfTag(const auto& tag, size_t bytes) {
 }  // namespace
 
 // Neither name can have a colon.
-AwsKeys CredentialsOf(const Session& session, const User& user) {
+TemporaryCredentials CredentialsOf(const Session& session, const User& user) {
   const std::string text = fmt::format("{}:{}:{}:{}:{}", kSessionFormat, session.user, session.service_account,
                                        session.ends_at_seconds, session.nonce);
   const MacKey key(user.session_secret);

@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "common/aws/aws_signature.h"
 #include "common/users/users.h"
 
 namespace dynamo::dynamodb {
@@ -19,7 +18,11 @@ struct Session {
   uint32_t nonce = 0;  // Tells the sessions of one second apart in the audit trail.
 };
 
-AwsKeys CredentialsOf(const Session& session, const User& user);
+struct TemporaryCredentials {
+  std::string id, secret, session_token;
+};
+
+TemporaryCredentials CredentialsOf(const Session& session, const User& user);
 // nullopt: it is no session token. Only CredentialsOf shows whether a node has made it.
 std::optional<Session> ParseSessionToken(std::string_view token);
 

@@ -125,7 +125,7 @@ std::optional<Signatures::Signer> Signatures::NewSigner(std::string_view key_id,
   std::optional<Session> session = ParseSessionToken(session_token);
   const User* const user = session ? users_->Find(session->user) : nullptr;
   if (user == nullptr || !user->service_accounts.contains(session->service_account)) return std::nullopt;
-  AwsKeys keys = CredentialsOf(*session, *user);
+  TemporaryCredentials keys = CredentialsOf(*session, *user);
   if (!SameSecret(keys.id, key_id)) return std::nullopt;
   return Signer{user, std::move(keys.secret), std::move(keys.session_token),
                 std::make_shared<const Session>(*std::move(session))};

@@ -19,7 +19,7 @@ class Signatures {
 
   // Without users, any signature or none is accepted; while the node is closing, any but a user's. Without the body,
   // all but the signature's value is checked. The caller has `requester`, with its user and key.
-  Result<Caller> Verify(const HttpRequest& request, bool has_body, Requester requester = {});
+  Result<Caller> Verify(const HttpRequest& request, bool has_body, Requester requester);
   // Of the request's signature, valid or not.
   static std::string_view KeyIdOf(const HttpRequest& request);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/replace.hpp>
+#include <utility>
 
 #include "common/base/text.h"
 #include "node/api/auth/client_auth.h"
@@ -81,7 +82,7 @@ Result<std::string> LogIn(const ApiEnv& env, const StsForm& form, bool has_tls, 
   if (!has_tls && !env.auth->allows_plaintext())
     return Refuse("AccessDenied", "A token needs TLS: the address of STS must begin with https");
   // The credentials would allow more than the client expects.
-  if (!form["Policy"].empty() || !form["PolicyArns.member.1.arn"].empty())
+  if (form.HasValueWithPrefix("Policy"))
     return Refuse("ValidationError", "Session policies are not supported; log in as a user with fewer grants");
   const Result<int64_t> seconds = SecondsOfSession(form, *users->token_issuer());
   if (!seconds) return Fail(seconds.error());
@@ -93,8 +94,8 @@ Result<std::string> LogIn(const ApiEnv& env, const StsForm& form, bool has_tls, 
   const int64_t expiry = now + *seconds;
   const int64_t leeway = std::min(*seconds, kLeewaySecondsMax);
   const std::string& account = attempt->holder.service_account;
-  const auto nonce = static_cast<uint16_t>(env.random->rng().Next());
-  const AwsKeys keys = CredentialsOf({(*user)->name, account, expiry + leeway, nonce}, **user);
+  const auto nonce = static_cast<uint32_t>(env.random->rng().Next());
+  const TemporaryCredentials keys = CredentialsOf({(*user)->name, account, expiry + leeway, nonce}, **user);
   attempt->key_id = keys.id;
   const std::string credentials = XmlElement("AccessKeyId", keys.id) + XmlElement("SecretAccessKey", keys.secret) +
                                   XmlElement("SessionToken", keys.session_token) +
@@ -108,16 +109,26 @@ Result<std::string> LogIn(const ApiEnv& env, const StsForm& form, bool has_tls, 
 
 }  // namespace
 
-std::string StsForm::operator[](std::string_view name) const {
-  constexpr size_t kFormBytesMax = 64u << 10;
-  for (std::string_view rest = body_.substr(0, kFormBytesMax); !rest.empty();) {
-    const std::string_view field = rest.substr(0, rest.find('&'));
-    rest.remove_prefix(std::min(rest.size(), field.size() + 1));
+StsForm::StsForm(std::string_view body) {
+  constexpr size_t kFormBytesMax = 64u << 10, kFieldsMax = 64;
+  if (body.size() > kFormBytesMax || std::cmp_greater(std::ranges::count(body, '&'), kFieldsMax)) return;
+  while (!body.empty()) {
+    const std::string_view field = body.substr(0, body.find('&'));
+    body.remove_prefix(std::min(body.size(), field.size() + 1));
     const size_t sign = field.find('=');
-    if (sign != field.npos && PercentDecode(field.substr(0, sign)) == name)
-      return PercentDecode(field.substr(sign + 1));
+    if (sign != field.npos && sign + 1 < field.size())
+      fields_.emplace(PercentDecode(field.substr(0, sign)), PercentDecode(field.substr(sign + 1)));
   }
-  return {};
+}
+
+std::string StsForm::operator[](std::string_view name) const {
+  const auto found = fields_.find(name);
+  return found != fields_.end() ? found->second : "";
+}
+
+bool StsForm::HasValueWithPrefix(std::string_view prefix) const {
+  const auto first = fields_.lower_bound(prefix);
+  return first != fields_.end() && first->first.starts_with(prefix);
 }
 
 Result<std::string> AssumeRoleWithWebIdentity(const ApiEnv& env, const StsForm& form, Requester requester,
@@ -131,7 +142,7 @@ Result<std::string> AssumeRoleWithWebIdentity(const ApiEnv& env, const StsForm& 
   const std::string fields =
       AuditField("service_account", attempt.holder.service_account) + AuditField("pod", attempt.holder.pod);
   if (answer) {
-    env.audit->Record(requester, "AssumeRoleWithWebIdentity", fields, kAuditOk);
+    env.audit->RecordLogin(requester, "AssumeRoleWithWebIdentity", fields);
   } else {
     env.audit->RecordFailedLogin(requester, fields + AuditField("error", answer.error().message));
   }

@@ -1,6 +1,7 @@
 // The two operations of AWS's Security Token Service (STS) that the store has. STS takes a form, and answers with XML.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -10,16 +11,18 @@ namespace dynamo::dynamodb {
 
 class StsForm {
  public:
-  // `body` outlives it.
-  explicit StsForm(std::string_view body) : body_(body) {}
+  // A form that is far larger than any of an SDK has no fields.
+  explicit StsForm(std::string_view body);
 
   // Empty: the form lacks it.
   std::string operator[](std::string_view name) const;
+  // Whether the name of a field with a value begins so.
+  bool HasValueWithPrefix(std::string_view prefix) const;
   // Such a request has no signature.
   bool AsksForLogin() const { return (*this)["Action"] == "AssumeRoleWithWebIdentity"; }
 
  private:
-  std::string_view body_;
+  std::map<std::string, std::string, std::less<>> fields_;
 };
 
 // Exchanges the token of a service account for temporary credentials of a user, and audits the attempt.

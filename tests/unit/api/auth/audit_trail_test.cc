@@ -27,17 +27,18 @@ class AuditTrailTest : public ::testing::Test {
                     &metrics_};
 };
 
-TEST_F(AuditTrailTest, AnAccessWhoseLineIsLostFailsAndTheNextLineIsWhole) {
+TEST_F(AuditTrailTest, AnAccessWhoseLineIsLostFailsAndTheTrailSaysSoLater) {
   const Requester requester{.api = "dynamodb", .request_id = 10};
   dynamodb::ItemAudit items(&trail_, &requester, "PutItem");
   items.Add(AuditField("table", "orders"), kAuditOk);
   is_full_ = true;
   EXPECT_FALSE(items.Write());
+  EXPECT_FALSE(items.AdmitWrite(" table=orders"));
   is_full_ = false;
   EXPECT_TRUE(items.Write());
-  EXPECT_EQ(log_,
-            "time\ntime=1970-01-01T00:00:01.234Z level=info event=audit request=000000000000000A api=dynamodb "
-            "operation=PutItem table=orders outcome=ok\n");
+  EXPECT_THAT(log_, ::testing::EndsWith(" operation=ResumeAudit lost=1 outcome=ok\ntime=1970-01-01T00:00:01.234Z "
+                                        "level=info event=audit request=000000000000000A api=dynamodb "
+                                        "operation=PutItem table=orders outcome=ok\n"));
 }
 
 TEST(AuditField, IsCutAndStaysUtf8) {
