@@ -68,7 +68,7 @@ spec:
         - name: dynamo
           projected:
             sources:
-              - serviceAccountToken: {audience: demo.dynamo-demo.svc, path: token}
+              - serviceAccountToken: {audience: demo.dynamo-demo.svc, path: token, expirationSeconds: 3600}
               - configMap: {name: shop-dynamo, items: [{key: ca.crt, path: ca.crt}]}
         - {name: program, configMap: {name: program}}
         - {name: tmp, emptyDir: {}}
