@@ -42,10 +42,11 @@ Async<Result<Slice>> ReadSlice(SliceReader reader, SliceWanted wanted) {
   const auto is_wanted = [&wanted](const std::string& type) { return !wanted.excluded.contains(type); };
   if (!wanted.excluded.empty() && !shard->journal.MayStore(PartitionOf({wanted.span.first, 0}, partitions), is_wanted))
     co_return slice;
+  // What a page has beyond the slice is read again for the next one.
+  const size_t page_bytes = std::min<uint64_t>(shard->config->background_page_bytes, wanted.bytes_max);
   uint64_t bytes = 0, point = 0;
   for (bool full = false, ended = false; !ended && !scan.at_end();) {
-    const auto page =
-        co_await scan.Next(std::min(kObjectsOfAPage, wanted.keys_max + 1), shard->config->background_page_bytes);
+    const auto page = co_await scan.Next(std::min(kObjectsOfAPage, wanted.keys_max + 1), page_bytes);
     if (!page) co_return Fail(page.error());
     for (const KeyValue& stored : *page) {
       // The objects of one point stay together.
