@@ -293,8 +293,8 @@ Answer<UserReconciler::Verdict> UserReconciler::Admit(const Object& user, const 
   const UserEntry* const last = table->Find(name);
   UserEntry entry{name, "", GrantsForNodes(kube::ArrayAt(user, "spec.grants")), kube::UidOf(user), ""};
   entry.limits = LimitsForNodes(user);
-  if (last != nullptr) entry.session_secret = last->session_secret;
-  entry.SetServiceAccounts(ServiceAccountsOf(user));
+  entry.service_accounts = ServiceAccountsOf(user);
+  if (!entry.service_accounts.empty()) entry.session_secret = table->SessionSecretOf(name);
 
   // Grants and service accounts can be withdrawn also while the password or the Secret cannot be had.
   if (last != nullptr) {

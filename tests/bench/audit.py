@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """What the audit trail and temporary credentials cost a request, as ratios of the nodes' processor time.
 
-usage: tests/bench/audit.py BINARIES [--rounds N]
+usage: tests/bench/audit.py BINARIES [--rounds N] [--nodes N]
 
-Clusters of three nodes take turns with short rounds of signed requests. A ratio is the median over the rounds. The second
-cluster without an audit shows the noise.
+Clusters take turns with short rounds of signed requests. A ratio is the median over the rounds. The second cluster without
+an audit shows the noise, which with several nodes depends on where the leaders are. One node has the highest ratios.
 """
 
 from __future__ import annotations
@@ -85,11 +85,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binaries", type=pathlib.Path)
     parser.add_argument("--rounds", type=int, default=100)
+    parser.add_argument("--nodes", type=int, default=1)
     arguments = parser.parse_args()
     with contextlib.ExitStack() as stack:
         variants = {}
         for number, (name, level) in enumerate(LEVELS.items()):
-            addresses = [f"127.0.145.{10 * number + node}" for node in (1, 2, 3)]
+            addresses = [f"127.0.145.{10 * number + node}" for node in range(1, arguments.nodes + 1)]
             cluster = stack.enter_context(Cluster(arguments.binaries.resolve(), addresses, 16, WITH_DYNAMODB))
             session = prepare(cluster, level)
             variants[name] = (cluster, KEY_LOGIN)

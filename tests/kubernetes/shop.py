@@ -77,7 +77,8 @@ def await_ready(kube: Kubernetes, name: str, seconds: int = 240) -> str:
 def await_confirmed_order(kube: Kubernetes) -> str:
     shop = shop_of(kube)
     shop.kubectl("wait", "--for=condition=Available", "deployment/shop", "--timeout=5m", seconds=310)
-    wait_for("the trigger to fire", 180, lambda: bool(re.search(r"order (\w+) is placed.*\1 is confirmed", shop.kubectl("logs", "deployment/shop"), re.S)))
+    confirmed = re.compile(r"order (\w+) is placed.*\1 is confirmed", re.S)
+    wait_for("the trigger to fire", 180, lambda: bool(confirmed.search(shop.kubectl("logs", "deployment/shop"))))
     return shop.kubectl("logs", "deployment/shop")
 
 
@@ -185,7 +186,8 @@ def delete_by_policy(kube: Kubernetes) -> str:
 def start_keyed_pod(store: Kubernetes, name: str) -> None:
     program = ("import boto3, time\nclient = boto3.client('dynamodb')\n"
                "while True: client.describe_table(TableName='shop-orders'); print('ok', flush=True); time.sleep(0.2)")  # fmt: skip
-    container = {"name": "app", "image": "localhost/app:1", "command": ["python3", "-c", program], "envFrom": [{"secretRef": {"name": "keyed-dynamo"}}],
+    container = {"name": "app", "image": "localhost/app:1", "command": ["python3", "-c", program],
+                 "envFrom": [{"secretRef": {"name": "keyed-dynamo"}}],
                  "env": [{"name": "AWS_EC2_METADATA_DISABLED", "value": "true"}, {"name": "AWS_MAX_ATTEMPTS", "value": "1"}]}  # fmt: skip
     spec = {"restartPolicy": "Never", "terminationGracePeriodSeconds": 0, "containers": [container]}
     store.apply(json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}))

@@ -181,10 +181,10 @@ Async<HttpResponse> AdminApi::AnswerChange(HttpRequest request, Requester reques
       path.starts_with(kTableOperationsPath) && sources_.administer_table) {
     // The operation has the lines that it has at the DynamoDB port.
     const Result<std::string> answer = co_await sources_.administer_table(
-        std::string(path.substr(kTableOperationsPath.size())), std::move(request.body()), requester);
+        std::string(path.substr(kTableOperationsPath.size())), std::move(request.body()), std::move(requester));
     co_return answer ? JsonResponse(HttpStatus::ok, *answer + "\n") : JsonError(answer.error());
   }
-  const AuditedChange change = AuditAdminChange(sources_.audit, requester, request);
+  const AuditedChange change = AuditAdminChange(sources_.audit, std::move(requester), request);
   HttpResponse response = co_await Answer(std::move(request));
   change.End(AuditOutcomeOf(response));
   co_return response;

@@ -65,7 +65,7 @@ AuditedChange AuditAdminChange(AuditTrail* trail, Requester requester, const Htt
     if (path.contains("/operations/") && type != nullptr && type->is_string()) operation = type->get_string();
     fields += FieldsOfParameters(*parameters);
   }
-  return {trail, requester, std::move(operation), std::move(fields)};
+  return {trail, std::move(requester), std::move(operation), std::move(fields)};
 }
 
 std::string AuditOutcomeOf(const HttpResponse& response) {

@@ -1,11 +1,12 @@
 #include "node/api/audit/audit_trail.h"
 
-#include <fmt/chrono.h>
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <boost/json/serialize.hpp>
+#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -35,7 +36,7 @@ size_t AppendEscapedStart(std::string_view text, std::string* out) {
     return 1;
   }
   for (const auto& [line_end, escape] : kUnicodeLineEnds) {
-    if (byte < 0x80 || !text.starts_with(line_end)) continue;
+    if (text.front() != line_end.front() || !text.starts_with(line_end)) continue;
     *out += escape;
     return line_end.size();
   }
@@ -44,7 +45,15 @@ size_t AppendEscapedStart(std::string_view text, std::string* out) {
   return 1;
 }
 
-void AppendField(std::string_view name, std::string_view value, std::string* out) {
+}  // namespace
+
+std::string_view AuditOutcomeOf(const Status& status) {
+  if (status) return kAuditOk;
+  const Error& error = status.error();
+  return error.code == Errc::kTimeout || error.effect == Effect::kPossible ? kAuditUnknown : ErrcName(error.code);
+}
+
+void AppendAuditField(std::string_view name, std::string_view value, std::string* out) {
   if (value.empty()) return;
   ((*out += ' ') += name) += '=';
   if (value.size() <= kAuditValueBytesMax && std::ranges::all_of(value, NeedsNoQuotes)) {
@@ -59,17 +68,9 @@ void AppendField(std::string_view name, std::string_view value, std::string* out
   ((*out += '"') += ReplaceInvalidUtf8(std::move(escaped))) += '"';
 }
 
-}  // namespace
-
-std::string_view AuditOutcomeOf(const Status& status) {
-  if (status) return kAuditOk;
-  const Error& error = status.error();
-  return error.code == Errc::kTimeout || error.effect == Effect::kPossible ? kAuditUnknown : ErrcName(error.code);
-}
-
 std::string AuditField(std::string_view name, std::string_view value) {
   std::string field;
-  AppendField(name, value, &field);
+  AppendAuditField(name, value, &field);
   return field;
 }
 
@@ -97,19 +98,26 @@ bool AuditTrail::IsListed(std::string_view table) const {
 
 void AuditTrail::Append(const Requester& requester, std::string_view operation, std::string_view fields,
                         std::string_view outcome, std::string* lines) {
-  const WallMicros now = clock_();
-  const std::tm day = fmt::gmtime(static_cast<std::time_t>(now / 1'000'000));
-  fmt::format_to(std::back_inserter(*lines),
-                 FMT_COMPILE("time={}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z level=info event=audit request={:016X}"),
-                 day.tm_year + 1900, day.tm_mon + 1, day.tm_mday, day.tm_hour, day.tm_min, day.tm_sec,
-                 now / 1000 % 1000, requester.request_id != 0 ? requester.request_id : NewRequestId());
-  AppendField("api", requester.api, lines);
-  AppendField("operation", operation, lines);
+  constexpr size_t kUsualBytesBesideFields = 256;
+  if (lines->empty()) lines->reserve(fields.size() + kUsualBytesBesideFields);
+  const std::chrono::sys_time<std::chrono::milliseconds> now(std::chrono::milliseconds(clock_() / 1000));
+  const auto midnight = std::chrono::floor<std::chrono::days>(now);
+  const std::chrono::year_month_day day(midnight);
+  const std::chrono::hh_mm_ss time(now - midnight);
+  std::array<char, 96> start{};
+  char* const end = fmt::format_to(
+      start.data(), FMT_COMPILE("time={}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z level=info event=audit request={:016X}"),
+      static_cast<int>(day.year()), static_cast<unsigned>(day.month()), static_cast<unsigned>(day.day()),
+      time.hours().count(), time.minutes().count(), time.seconds().count(), time.subseconds().count(),
+      requester.request_id != 0 ? requester.request_id : NewRequestId());
+  lines->append(start.data(), end);
+  AppendAuditField("api", requester.api, lines);
+  AppendAuditField("operation", operation, lines);
   *lines += fields;
-  AppendField("user", requester.user, lines);
-  if (!requester.key_id.empty()) AppendField("key", FingerprintOf(requester.key_id), lines);
-  AppendField("client", requester.client, lines);
-  AppendField("outcome", outcome, lines);
+  AppendAuditField("user", requester.user, lines);
+  AppendAuditField("key", requester.key, lines);
+  AppendAuditField("client", requester.client, lines);
+  AppendAuditField("outcome", outcome, lines);
   *lines += '\n';
 }
 
@@ -182,7 +190,7 @@ void AuditTrail::RecordCounted() {
 }
 
 AuditedChange::AuditedChange(AuditTrail* trail, Requester requester, std::string operation, std::string fields)
-    : trail_(trail), requester_(requester), operation_(std::move(operation)), fields_(std::move(fields)) {
+    : trail_(trail), requester_(std::move(requester)), operation_(std::move(operation)), fields_(std::move(fields)) {
   if (trail_ == nullptr) return;
   if (requester_.request_id == 0) requester_.request_id = trail_->NewRequestId();
   trail_->Record(requester_, operation_, fields_, "begun");

@@ -25,8 +25,8 @@ struct Requester {
   std::string_view api;
   std::string_view client = {};  // Its address.
   std::string_view user = {};
-  std::string_view key_id = {};  // Of the access key. A line has only its fingerprint.
-  uint64_t request_id = 0;       // 0: the protocol has none, and the trail gives one.
+  std::string key = {};     // The fingerprint of the access key's id, which itself is private.
+  uint64_t request_id = 0;  // 0: the protocol has none, and the trail gives one.
 };
 
 inline constexpr std::string_view kAuditOk = "ok", kAuditDenied = "denied";
@@ -38,6 +38,7 @@ std::string_view AuditOutcomeOf(const Status& status);
 
 // " name=value", or nothing for an empty value. A long value is cut.
 std::string AuditField(std::string_view name, std::string_view value);
+void AppendAuditField(std::string_view name, std::string_view value, std::string* out);
 // " parameters.NAME=VALUE". Each parameter is a field, so that a long one cuts off no other.
 std::string AuditParameter(std::string_view name, const boost::json::value& value);
 // The first eight hexadecimal digits of the SHA-256.

@@ -43,12 +43,13 @@ std::string FieldsOfIssuer(const Users& users) {
          AuditField("keys", FingerprintOf(fmt::to_string(fmt::join(issuer->keys, ""))));
 }
 
-constexpr Requester kUsersFile{"users-file"};
+constexpr char kUsersFile[] = "users-file";
 
 // The file may have changed while the node was down.
 void AuditFirstUsers(const Users& users, AuditTrail* audit) {
-  for (const auto& [name, user] : users.by_name()) audit->Record(kUsersFile, "LoadUser", FieldsOfUser(user), kAuditOk);
-  if (users.token_issuer()) audit->Record(kUsersFile, "LoadTokenIssuer", FieldsOfIssuer(users), kAuditOk);
+  for (const auto& [name, user] : users.by_name())
+    audit->Record({kUsersFile}, "LoadUser", FieldsOfUser(user), kAuditOk);
+  if (users.token_issuer()) audit->Record({kUsersFile}, "LoadTokenIssuer", FieldsOfIssuer(users), kAuditOk);
 }
 
 std::string_view OperationOf(UserChange::Kind kind) {
@@ -144,10 +145,10 @@ void ClientAuth::Reload() {
     const User* const user = after->Find(change.name);
     const std::string fields = (user != nullptr ? FieldsOfUser(*user) : AuditField("name", change.name)) +
                                AuditField("changed", fmt::to_string(fmt::join(change.fields, ",")));
-    options_.audit->Record(kUsersFile, OperationOf(change.kind), fields, kAuditOk);
+    options_.audit->Record({kUsersFile}, OperationOf(change.kind), fields, kAuditOk);
   }
   if (before->token_issuer() != after->token_issuer())
-    options_.audit->Record(kUsersFile, "ChangeTokenIssuer", FieldsOfIssuer(*after), kAuditOk);
+    options_.audit->Record({kUsersFile}, "ChangeTokenIssuer", FieldsOfIssuer(*after), kAuditOk);
 }
 
 }  // namespace dynamo

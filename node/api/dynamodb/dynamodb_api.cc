@@ -76,9 +76,10 @@ void DynamodbApi::OnFailedLogin(const Client& client, const HttpRequest& request
   env_->auth->CountFailure(ClientAuth::Api::kDynamodb);
   if (env_->audit == nullptr) return;
   Requester requester = RequesterOf(client);
-  requester.key_id = dynamodb::Signatures::KeyIdOf(request);
+  const std::string_view key_id = dynamodb::Signatures::KeyIdOf(request);
+  if (!key_id.empty()) requester.key = FingerprintOf(key_id);
   const auto users = env_->auth->users();
-  if (const User* const user = users->FindByAccessKey(requester.key_id)) requester.user = user->name;
+  if (const User* const user = users->FindByAccessKey(key_id)) requester.user = user->name;
   env_->audit->RecordFailedLogin(requester, AuditField("error", dynamodb::TypeOf(error)));
 }
 
@@ -183,7 +184,7 @@ Async<Result<std::string>> DynamodbApi::Administer(std::string operation, std::s
   const std::string target = "DynamoDB_20120810." + operation;
   if (!dynamodb::Dispatcher::ConcernsNoItems(target))
     co_return Fail(Errc::kInvalidArgument, "expected an operation on the definition of a table, such as DescribeTable");
-  const dynamodb::Caller administrator{.requester = requester};
+  const dynamodb::Caller administrator{.requester = std::move(requester)};
   co_return co_await parts_->dispatcher.Serve(target, std::move(body), &administrator);
 }
 

@@ -183,7 +183,8 @@ Result<BucketPropertiesChange> ChangeOf(const json::object& wanted, const Bucket
 }
 
 AuditedChange AuditPropertiesChange(const ApiEnv& env, Requester requester, const ObjectKey& key) {
-  return {env.audit, requester, "SetProperties", AuditField("type", key.type) + AuditField("bucket", key.bucket)};
+  return {env.audit, std::move(requester), "SetProperties",
+          AuditField("type", key.type) + AuditField("bucket", key.bucket)};
 }
 
 }  // namespace dynamo

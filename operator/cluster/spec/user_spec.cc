@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/hash.h"
+#include "common/base/mac.h"
 #include "common/base/text.h"
 #include "common/users/users.h"
 #include "operator/cluster/spec/quantity.h"
@@ -39,8 +40,10 @@ Object GrantIn(const Object& grant) {
   return out;
 }
 
-// A Secret holds 1 MiB. The rest is for what surrounds the entries, and for the login of `app`.
-constexpr size_t kUserBytesMax = (size_t{1} << 20) - 512;
+// A Secret holds 1 MiB. The rest is for what surrounds the entries, the session root, and the login of `app`.
+constexpr size_t kUserBytesMax = (size_t{1} << 20) - 576;
+// In the notes. No user has a capital in its name.
+constexpr char kSessionRootNote[] = "sessionRoot";
 
 json::value LineOf(const UserEntry& user) {
   Object line{{"name", user.name}};
@@ -142,15 +145,6 @@ bool IsUnknownToEarlierRelease(const Object& user) {
   return !ServiceAccountsOf(user).empty() || std::ranges::any_of(kube::ArrayAt(user, "spec.grants"), is_new);
 }
 
-void UserEntry::SetServiceAccounts(json::array accounts) {
-  service_accounts = std::move(accounts);
-  if (service_accounts.empty()) {
-    session_secret.clear();
-  } else if (session_secret.empty()) {
-    session_secret = DrawSecret();
-  }
-}
-
 Object LimitsForNodes(const Object& user) {
   Object limits;
   if (const json::value* requests = kube::Find(user, "spec.limits.requestsPerSecond"))
@@ -208,6 +202,7 @@ UserTable::UserTable(std::string_view file, std::string_view notes, const std::v
   if (const json::value* issuer = written.if_contains("token_issuer"); issuer != nullptr && issuer->is_object())
     token_issuer_ = issuer->get_object();
   bytes_ = BytesOfIssuer(token_issuer_);
+  session_root_ = StringAt(noted, kSessionRootNote);
   for (const json::value& each : kube::ArrayAt(written, "users")) {
     if (!each.is_object()) continue;
     const Object& line = each.get_object();
@@ -275,6 +270,12 @@ void UserTable::Remove(const std::string& name) {
   users_.erase(name);
 }
 
+std::string UserTable::SessionSecretOf(const std::string& name) {
+  if (session_root_.empty()) session_root_ = DrawSecret();
+  const auto tag = MacKey(session_root_).SignInFull(name);
+  return Base64Encode({reinterpret_cast<const char*>(tag.data()), tag.size()});
+}
+
 Status UserTable::SetTokenIssuer(Object issuer) {
   if (issuer == token_issuer_) return {};
   const size_t bytes = bytes_ + BytesOfIssuer(issuer) - BytesOfIssuer(token_issuer_);
@@ -298,6 +299,7 @@ std::string UserTable::File() const {
 std::string UserTable::Notes() const {
   Object notes;
   for (const auto& [name, user] : users_) notes[name] = NoteOf(user);
+  if (!session_root_.empty()) notes[kSessionRootNote] = session_root_;
   return json::serialize(notes);
 }
 

@@ -46,9 +46,6 @@ struct UserEntry {
   kube::Object limits = {};                 // Likewise.
   kube::json::array service_accounts = {};  // Likewise.
   std::string session_secret = {};          // Empty: there are no service accounts.
-
-  // The session secret stays as long as there is any account.
-  void SetServiceAccounts(kube::json::array accounts);
 };
 
 kube::json::array GrantsForNodes(const kube::json::array& of_resource);
@@ -79,6 +76,9 @@ class UserTable {
   Status Set(UserEntry user);
   void Remove(const std::string& name);
 
+  // The same for each user of this name in this cluster. An SDK keeps credentials that are refused, so a user that is
+  // deleted and applied again would otherwise lock its pods out for an hour.
+  std::string SessionSecretOf(const std::string& name);
   // As the file has it. Changes nothing after an error, which is that of Check.
   Status SetTokenIssuer(kube::Object issuer);
   bool has_token_issuer() const { return !token_issuer_.empty(); }
@@ -93,6 +93,7 @@ class UserTable {
 
   std::map<std::string, UserEntry> users_;
   kube::Object token_issuer_;
+  std::string session_root_;  // Empty: no user has had a service account yet.
   size_t bytes_ = 0;
 };
 

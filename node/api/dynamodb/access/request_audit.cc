@@ -57,7 +57,12 @@ std::string ItemFields(const table::Table& table, std::string_view item) {
   }
   std::string text;
   WriteItemJson(key, &text);
-  return AuditField("table", table.definition.name) + AuditField("item", text);
+  constexpr size_t kAroundTheValues = 64;
+  std::string fields;
+  fields.reserve(table.definition.name.size() + 2 * text.size() + kAroundTheValues);
+  AppendAuditField("table", table.definition.name, &fields);
+  AppendAuditField("item", text, &fields);
+  return fields;
 }
 
 std::string_view ActionOf(table::WriteItem::Kind kind) {
@@ -109,7 +114,9 @@ std::string_view AuditOutcomeOf(const Result<table::Transacted>& transaction) {
 
 std::string ItemAudit::FieldsOfWrite(const table::Table& table, const table::WriteItem& write) const {
   if (!Records(table.definition.name, AuditLevel::kWrites)) return {};
-  return ItemFields(table, write.item) + AuditField("action", ActionOf(write.kind));
+  std::string fields = ItemFields(table, write.item);
+  AppendAuditField("action", ActionOf(write.kind), &fields);
+  return fields;
 }
 
 std::string ItemAudit::FieldsOfGet(const table::Table& table, std::string_view key) const {

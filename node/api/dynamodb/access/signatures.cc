@@ -121,13 +121,13 @@ const MacKey& Signatures::Signer::SigningKey(std::string_view scope) {
 
 std::optional<Signatures::Signer> Signatures::NewSigner(std::string_view key_id, std::string_view session_token) const {
   if (const User* const user = users_->FindByAccessKey(key_id))
-    return Signer{user, user->access_keys.find(key_id)->second};
+    return Signer{user, user->access_keys.find(key_id)->second, FingerprintOf(key_id)};
   std::optional<Session> session = ParseSessionToken(session_token);
   const User* const user = session ? users_->Find(session->user) : nullptr;
   if (user == nullptr || !user->service_accounts.contains(session->service_account)) return std::nullopt;
   TemporaryCredentials keys = CredentialsOf(*session, *user);
   if (!SameSecret(keys.id, key_id)) return std::nullopt;
-  return Signer{user, std::move(keys.secret), std::move(keys.session_token),
+  return Signer{user, std::move(keys.secret), FingerprintOf(key_id), std::move(keys.session_token),
                 std::make_shared<const Session>(*std::move(session))};
 }
 
@@ -157,7 +157,7 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body, Req
   const std::string_view header = request[boost::beast::http::field::authorization];
   const Authorization given = ParseAuthorization(header);
   Caller caller{.host = ReplaceInvalidUtf8(std::string(request[boost::beast::http::field::host])),
-                .requester = requester};
+                .requester = std::move(requester)};
   if (IsRegionName(given.region)) caller.region = given.region;
   if (env_->auth == nullptr) return caller;
   Signer* const signer = FindSigner(given.key_id, request);
@@ -180,7 +180,7 @@ Result<Caller> Signatures::Verify(const HttpRequest& request, bool has_body, Req
   caller.user = {users_, signer->user};
   caller.session = signer->session;
   caller.requester.user = signer->user->name;
-  caller.requester.key_id = given.key_id;
+  caller.requester.key = signer->fingerprint;
   const std::string_view service = ServiceOf(request);
   if (Status current = CheckTimeAndScope(time, given.scope, service, now); !current)
     return Fail(std::move(current.error()));

@@ -30,6 +30,7 @@ class Signatures {
   struct Signer {
     const User* user;
     std::string secret;
+    std::string fingerprint;
     std::string session_token = {};
     std::shared_ptr<const Session> session = nullptr;
     std::map<std::string, MacKey, std::less<>> signing_keys = {};  // By scope.

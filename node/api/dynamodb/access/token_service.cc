@@ -54,7 +54,7 @@ Result<int64_t> SecondsOfSession(const StsForm& form, const TokenIssuer& issuer)
 // What is known of a login so far, for its audit line.
 struct LoginAttempt {
   TokenHolder holder;
-  std::string user, key_id;
+  std::string user, key;
 };
 
 Result<const User*> AuthenticateByToken(const Users& users, const StsForm& form, int64_t now_seconds,
@@ -96,7 +96,7 @@ Result<std::string> LogIn(const ApiEnv& env, const StsForm& form, bool has_tls, 
   const std::string& account = attempt->holder.service_account;
   const auto nonce = static_cast<uint32_t>(env.random->rng().Next());
   const TemporaryCredentials keys = CredentialsOf({(*user)->name, account, expiry + leeway, nonce}, **user);
-  attempt->key_id = keys.id;
+  attempt->key = FingerprintOf(keys.id);
   const std::string credentials = XmlElement("AccessKeyId", keys.id) + XmlElement("SecretAccessKey", keys.secret) +
                                   XmlElement("SessionToken", keys.session_token) +
                                   XmlElement("Expiration", fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(expiry)));
@@ -138,7 +138,7 @@ Result<std::string> AssumeRoleWithWebIdentity(const ApiEnv& env, const StsForm& 
   if (!answer && env.auth != nullptr) env.auth->CountFailure(ClientAuth::Api::kDynamodb);
   if (env.audit == nullptr) return answer;
   requester.user = attempt.user;
-  requester.key_id = attempt.key_id;
+  requester.key = attempt.key;
   const std::string fields =
       AuditField("service_account", attempt.holder.service_account) + AuditField("pod", attempt.holder.pod);
   if (answer) {

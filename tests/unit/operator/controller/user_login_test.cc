@@ -92,14 +92,18 @@ TEST_F(UserLoginTest, TheFileStaysWhileTheIssuerCannotBeRead) {
   EXPECT_EQ(SecretField("demo-users", "users.yaml"), file);
 }
 
-TEST_F(UserLoginTest, ANewResourceEndsTheSessionsOfItsPredecessor) {
+TEST_F(UserLoginTest, TheSessionsOfAUserGoOnOnceItIsAppliedAgain) {
   Add("users", "till", WithAccount());
   Settled();
   const std::string first = WrittenUsers().Find("till")->session_secret;
   Delete("users", "till");
+  Pass("users", "demo");
+  EXPECT_EQ(WrittenUsers().Find("till"), nullptr);
   Add("users", "till", WithAccount());
+  Add("users", "other", WithAccount());
   Settled();
-  EXPECT_NE(WrittenUsers().Find("till")->session_secret, first);
+  EXPECT_EQ(WrittenUsers().Find("till")->session_secret, first);
+  EXPECT_NE(WrittenUsers().Find("other")->session_secret, first);
 }
 
 TEST_F(UserLoginTest, AKeyStaysBesideANewAccountUntilItsSecretIsDeleted) {
