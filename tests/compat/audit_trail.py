@@ -202,6 +202,8 @@ class DefaultLevel(OnOneNode):
         unused = [{"AttributeName": f"{number}" * 120, "AttributeType": "S", "Unknown": VALUE} for number in range(10, 60)]
         lines = self.lines_of("UpdateTable", ORDERS | {"AttributeDefinitions": unused, "DeletionProtectionEnabled": False})[1]
         self.assertEqual(lines[0]["parameters.DeletionProtectionEnabled"], "false")
+        lines = self.lines_of("UntagResource", {"ResourceArn": ARN, "TagKeys": ["p" * 120] * 100 + ["last"]})[1]
+        self.assertEqual(json.loads(lines[0]["parameters.TagKeys"])[-1], "last")
         ask_admin("PUT", "/operations/padded", {"note": VALUE * 1000, "url": f"id:{SECRET}@bucket", "type": "create-bucket-type", "name": "shown"})
         self.assertEqual(self.new_lines()[0]["parameters.name"], "shown")
 

@@ -19,9 +19,6 @@
 namespace dynamo {
 namespace {
 
-// The largest key of an item fits, unless most of it is escaped. Container runtimes split lines above 16 KiB.
-constexpr size_t kAuditValueBytesMax = 6000;
-
 bool NeedsNoQuotes(char c) { return c > ' ' && c <= '~' && c != '"' && c != '\\' && c != '='; }
 
 // Some readers of logs end a line at these, too.
@@ -56,15 +53,13 @@ std::string_view AuditOutcomeOf(const Status& status) {
 void AppendAuditField(std::string_view name, std::string_view value, std::string* out) {
   if (value.empty()) return;
   ((*out += ' ') += name) += '=';
-  if (value.size() <= kAuditValueBytesMax && std::ranges::all_of(value, NeedsNoQuotes)) {
+  if (std::ranges::all_of(value, NeedsNoQuotes)) {
     *out += value;
     return;
   }
   std::string escaped;
-  escaped.reserve(2 * std::min(value.size(), kAuditValueBytesMax));
-  while (!value.empty() && escaped.size() < kAuditValueBytesMax)
-    value.remove_prefix(AppendEscapedStart(value, &escaped));
-  if (!value.empty()) escaped += "...";
+  escaped.reserve(2 * value.size());
+  while (!value.empty()) value.remove_prefix(AppendEscapedStart(value, &escaped));
   ((*out += '"') += ReplaceInvalidUtf8(std::move(escaped))) += '"';
 }
 
@@ -72,6 +67,12 @@ std::string AuditField(std::string_view name, std::string_view value) {
   std::string field;
   AppendAuditField(name, value, &field);
   return field;
+}
+
+std::string ShortAuditField(std::string_view name, std::string_view value) {
+  constexpr size_t kBytesMax = 255;
+  return value.size() <= kBytesMax ? AuditField(name, value)
+                                   : AuditField(name, std::string(value.substr(0, kBytesMax)) + "...");
 }
 
 std::string AuditParameter(std::string_view name, const boost::json::value& value) {

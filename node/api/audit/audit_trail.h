@@ -36,10 +36,12 @@ inline constexpr std::string_view kAuditUnknown = "unknown";
 // kAuditOk, kAuditUnknown, or the code of the error.
 std::string_view AuditOutcomeOf(const Status& status);
 
-// " name=value", or nothing for an empty value. A long value is cut.
+// " name=value", or nothing for an empty value.
 std::string AuditField(std::string_view name, std::string_view value);
 void AppendAuditField(std::string_view name, std::string_view value, std::string* out);
-// " parameters.NAME=VALUE". Each parameter is a field, so that a long one cuts off no other.
+// The same for a text of a client that has no grant for it, and must not fill the log.
+std::string ShortAuditField(std::string_view name, std::string_view value);
+// " parameters.NAME=VALUE".
 std::string AuditParameter(std::string_view name, const boost::json::value& value);
 // The first eight hexadecimal digits of the SHA-256.
 std::string FingerprintOf(std::string_view text);

@@ -130,7 +130,7 @@ std::optional<std::string> ClientAuth::Deny(Api api, const AskAddress& client, c
   }
   CountDenial(api);
   if (options_.audit != nullptr) {
-    const std::string fields = AuditField("type", target.type) + AuditField("bucket", target.bucket);
+    const std::string fields = ShortAuditField("type", target.type) + ShortAuditField("bucket", target.bucket);
     options_.audit->RecordDenial({NameOfApi(api), client(), identity.name}, PermissionName(permission), fields);
   }
   return DenialText(identity.name, permission, target);

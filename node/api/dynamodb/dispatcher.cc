@@ -227,8 +227,11 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
   if (!answer && co_await request.MayBeOutdated(answer.error().code)) answer = co_await operation->run(&request);
   if (!answer && co_await request.AwaitMissedMemory()) answer = co_await operation->run(&request);
   AuditEnd(change, answer);
-  const bool has_had_no_effect = !answer && answer.error().code == Errc::kUnavailable;
-  if (Status audited = items.Write(); !audited && !has_had_no_effect) co_return Fail(std::move(audited.error()));
+  if (!items.lines().empty()) {
+    Status audited = co_await audit_batches_.Write(items.lines());
+    const bool has_had_no_effect = !answer && answer.error().code == Errc::kUnavailable;
+    if (!audited && !has_had_no_effect) co_return Fail(std::move(audited.error()));
+  }
   if (answer) co_return answer;
   tables.OnError(answer.error(), !request.only_reads, request.table_name());
   if (auto* const exception = std::any_cast<Exception>(&answer.error().detail);

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "node/api/dynamodb/access/request_audit.h"
 #include "node/api/dynamodb/operations.h"
 #include "node/api/dynamodb/throughput.h"
 #include "node/env/handler/replica_handler.h"
@@ -40,6 +41,7 @@ class Dispatcher {
 
   const ApiEnv* env_;
   Throughput throughput_{env_};
+  AuditBatches audit_batches_{env_->audit, env_->scope};
   json::parser parser_;  // For small requests, since it keeps its stack.
   std::map<std::pair<std::string_view, std::string_view>, Samples> samples_;  // By operation and error.
 };

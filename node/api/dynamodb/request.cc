@@ -47,7 +47,7 @@ Status Request::CheckPermission(Permission permission, std::string_view table) c
 Status Request::Authorize(Permission permission, std::string_view table) const {
   Status allowed = CheckPermission(permission, table);
   if (allowed || env->audit == nullptr) return allowed;
-  const std::string fields = AuditField("table", table) + AuditField("permission", PermissionName(permission));
+  const std::string fields = ShortAuditField("table", table) + AuditField("permission", PermissionName(permission));
   env->audit->RecordDenial(caller->requester, operation, fields);
   return allowed;
 }

@@ -136,9 +136,17 @@ Status ItemAudit::AdmitWrite(std::string_view fields) const {
   return Fail(Errc::kUnavailable, "The node cannot write its audit trail, and so has changed nothing");
 }
 
-Status ItemAudit::Write() {
-  if (lines_.empty() || trail_->Write(lines_)) return {};
-  return Fail(Errc::kStorage, "The node cannot write its audit trail. A write may have taken effect");
+Async<Status> AuditBatches::Write(std::string_view lines) {
+  if (open_ == nullptr) open_ = std::make_shared<Batch>();
+  const std::shared_ptr<Batch> batch = open_;
+  batch->lines += lines;
+  co_await scope_->Yield();
+  if (open_ == batch) {
+    open_ = nullptr;
+    batch->is_written = trail_->Write(batch->lines);
+  }
+  if (batch->is_written) co_return Status{};
+  co_return Fail(Errc::kStorage, "The node cannot write its audit trail. A write may have taken effect");
 }
 
 }  // namespace dynamo::dynamodb

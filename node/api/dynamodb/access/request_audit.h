@@ -1,6 +1,7 @@
 // The lines of the audit trail for one request of the DynamoDB API. No line has an attribute other than a key.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,7 +19,7 @@ std::string_view AuditOutcomeOf(const Error& error);
 std::string_view AuditOutcomeOf(const Result<table::Written>& written);
 std::string_view AuditOutcomeOf(const Result<table::Transacted>& transaction);
 
-// Collects a line for each item or page, and writes them together before the answer is sent.
+// Collects a line for each item or page, which must be written before the answer is sent.
 class ItemAudit {
  public:
   // `trail`: nullptr if the audit is off. All outlive this.
@@ -35,8 +36,7 @@ class ItemAudit {
   void Add(std::string_view fields, std::string_view outcome) {
     if (!fields.empty()) trail_->Append(*requester_, operation_, fields, outcome, &lines_);
   }
-  // kStorage: the log has refused the lines, so the request must not be acknowledged.
-  Status Write();
+  const std::string& lines() const { return lines_; }
 
  private:
   bool Records(std::string_view table, AuditLevel level) const {
@@ -47,6 +47,26 @@ class ItemAudit {
   const Requester* const requester_;
   const std::string_view operation_;
   std::string lines_;
+};
+
+// Writes the lines of the requests that end in one wake-up with one system call. One for each shard.
+class AuditBatches {
+ public:
+  // `trail`: nullptr if the audit is off. Both outlive this.
+  AuditBatches(AuditTrail* trail, Scope* scope) : trail_(trail), scope_(scope) {}
+
+  // `lines` outlives the call. kStorage: the log has refused them, so their request must not be acknowledged.
+  Async<Status> Write(std::string_view lines);
+
+ private:
+  struct Batch {
+    std::string lines;
+    bool is_written = false;
+  };
+
+  AuditTrail* const trail_;
+  Scope* const scope_;
+  std::shared_ptr<Batch> open_;  // nullptr: no request waits.
 };
 
 }  // namespace dynamo::dynamodb

@@ -27,25 +27,25 @@ class AuditTrailTest : public ::testing::Test {
                     &metrics_};
 };
 
-TEST_F(AuditTrailTest, AnAccessWhoseLineIsLostFailsAndTheTrailSaysSoLater) {
+TEST_F(AuditTrailTest, RefusesWritesAfterALostLineAndSaysSoLater) {
   const Requester requester{.api = "dynamodb", .request_id = 10};
   dynamodb::ItemAudit items(&trail_, &requester, "PutItem");
   items.Add(AuditField("table", "orders"), kAuditOk);
   is_full_ = true;
-  EXPECT_FALSE(items.Write());
+  EXPECT_FALSE(trail_.Write(items.lines()));
   EXPECT_FALSE(items.AdmitWrite(" table=orders"));
   is_full_ = false;
-  EXPECT_TRUE(items.Write());
+  EXPECT_TRUE(trail_.Write(items.lines()));
   EXPECT_THAT(log_, ::testing::EndsWith(" operation=ResumeAudit lost=1 outcome=ok\ntime=1970-01-01T00:00:01.234Z "
                                         "level=info event=audit request=000000000000000A api=dynamodb "
                                         "operation=PutItem table=orders outcome=ok\n"));
 }
 
-TEST(AuditField, IsCutAndStaysUtf8) {
+TEST(AuditField, StaysUtf8AndIsCutOnlyOnRequest) {
   EXPECT_EQ(AuditField("key", "a\xff"), " key=\"a\xef\xbf\xbd\"");
-  const std::string field = AuditField("key", std::string(100'000, '"'));
-  EXPECT_LT(field.size(), 7000u);
-  EXPECT_THAT(field, ::testing::EndsWith("\\\"...\""));
+  const std::string name(100'000, 'a');
+  EXPECT_EQ(AuditField("bucket", name), " bucket=" + name);
+  EXPECT_EQ(ShortAuditField("bucket", name), " bucket=" + name.substr(0, 255) + "...");
 }
 
 }  // namespace
