@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "common/base/backoff.h"
+#include "common/base/error_phrases.h"
 #include "common/base/rfc3339.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
@@ -109,9 +110,10 @@ Status AwsCredentials::Check() const {
   if (any) return {};
   return Fail(
       Errc::kInvalidArgument,
-      "there are no credentials for S3: set backup-credentials-folder to a directory with the files "
-      "access-key-id and secret-access-key, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; on EKS, give the "
-      "nodes' service account a role");
+      std::string(phrase::kNoS3Credentials) +
+          ": set backup-credentials-folder to a directory with the files "
+          "access-key-id and secret-access-key, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; on EKS, give the "
+          "nodes' service account a role");
 }
 
 // The files may be changed one after the other meanwhile.

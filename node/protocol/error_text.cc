@@ -4,6 +4,8 @@
 
 #include <charconv>
 
+#include "common/base/error_phrases.h"
+
 namespace dynamo {
 namespace {
 
@@ -28,7 +30,7 @@ std::optional<uint32_t> TakeNumber(std::string_view& text, char then) {
 std::any DetailIn(Errc code, std::string_view text) {
   using Which = QuorumShortfall::Which;
   for (const Which which : {Which::kR, Which::kPR, Which::kW, Which::kPW, Which::kDW, Which::kNodeConfirms}) {
-    if (!Take(fmt::format("{{{}_val_unsatisfied,", Name(which)), text)) continue;
+    if (!Take(fmt::format("{{{}{}", Name(which), phrase::kUnsatisfiedTerm), text)) continue;
     const auto want = TakeNumber(text, ',');
     const auto got = want ? TakeNumber(text, '}') : std::nullopt;
     return got ? QuorumShortfall{which, *want, *got} : std::any();
@@ -48,7 +50,8 @@ std::any DetailIn(Errc code, std::string_view text) {
 
 std::optional<std::string> TermOf(const Error& error) {
   if (const auto* shortfall = error.As<QuorumShortfall>())
-    return fmt::format("{{{}_val_unsatisfied,{},{}}}", Name(shortfall->which), shortfall->want, shortfall->got);
+    return fmt::format("{{{}{}{},{}}}", Name(shortfall->which), phrase::kUnsatisfiedTerm, shortfall->want,
+                       shortfall->got);
   if (const auto* violation = error.As<NViolation>()) return fmt::format("{{n_val_violation,{}}}", violation->n);
   if (const auto* condition = error.As<FailedCondition>())
     return std::string(kConditionTerms[static_cast<size_t>(*condition)]);

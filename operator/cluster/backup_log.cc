@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "common/base/error_phrases.h"
 #include "operator/cluster/spec/job.h"
 #include "operator/cluster/spec/restore_time.h"
 
@@ -106,7 +107,7 @@ kube::Condition StateOfLog(const admin::BackupLog& log) {
 kube::Condition StateAfterError(const Error& error) {
   const std::string message = InWordsOfResources(error.message);
   // The admin API has one status for all conflicts.
-  if (error.message.find("--take-over") == std::string::npos) return NotCurrent("NodeRefused", message);
+  if (!phrase::SuggestsTakeOver(error.message)) return NotCurrent("NodeRefused", message);
   return NotCurrent("FolderTaken",
                     "the folder has the log of another cluster. If that cluster is lost, first restore its tables "
                     "(a DynamoRestore with time: latest and all: true), and then set spec.backup.log.takeOver: true; "

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/admin/json.h"
+#include "operator/cluster/kubernetes_phrases.h"
 #include "operator/cluster/objects/refused_field.h"
 #include "operator/cluster/placement.h"
 #include "operator/cluster/plan/plan_shared.h"
@@ -46,17 +47,11 @@ tl::unexpected<Trouble> Refuses(const NodeView& node, const Error& error) {
 }  // namespace
 
 Trouble TroubleOf(const kube::ApiError& error) {
-  // Quotas, pod security and admission webhooks answer with 403 as well. Only errors about missing
-  // permissions name a user.
-  constexpr std::string_view kForbidden = " is forbidden: ";
-  const size_t at = error.message.find(kForbidden);
-  const std::string why = at == std::string::npos ? "" : error.message.substr(at + kForbidden.size());
-  const bool of_rbac = why.starts_with("User ") || why.starts_with("user ") ||
-                       (why.empty() && error.message.find("admission webhook") == std::string::npos);
   using Kind = kube::ApiError::Kind;
   if (IsUnreadable(error.message)) return {"ObjectRefused", error.message};
   switch (error.kind) {
-    case Kind::kForbidden: return {of_rbac ? "PermissionMissing" : "ObjectRefused", error.message};
+    case Kind::kForbidden:
+      return {IsAboutPermissions(error.message) ? "PermissionMissing" : "ObjectRefused", error.message};
     case Kind::kInvalid: return {"ObjectRefused", error.message};
     case Kind::kConflict: return {"Overtaken", error.message};
     case Kind::kUnauthorized: return {"NotAuthenticated", error.message};

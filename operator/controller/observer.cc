@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/base/small_file.h"
+#include "operator/cluster/kubernetes_phrases.h"
 #include "operator/cluster/objects/drift.h"
 #include "operator/cluster/objects/template_hash.h"
 #include "operator/cluster/placement.h"
@@ -51,9 +52,7 @@ std::string TroubleOf(const Object& pod) {
     const Object& condition = item.get_object();
     if (StringAt(condition, "type") == "PodScheduled" && StringAt(condition, "status") == "False") {
       const std::string why = StringAt(condition, "reason") + ": " + StringAt(condition, "message");
-      // The scheduler says no more for a storage class that does not exist.
-      const bool unbound = why.find("unbound immediate PersistentVolumeClaims") != std::string::npos;
-      return unbound ? why + " (check spec.storage.storageClassName, and kubectl describe pvc)" : why;
+      return IsAboutUnboundClaims(why) ? why + " (check spec.storage.storageClassName, and kubectl describe pvc)" : why;
     }
   }
   static const std::set<std::string> harmless = {"", "ContainerCreating", "PodInitializing"};
@@ -251,7 +250,7 @@ std::string CreateFailureOf(const std::string& pod, const std::string& set_uid, 
   for (const Object& event : events) {
     const std::string message = StringAt(event, "message"), reason = StringAt(event, "reason");
     if (StringAt(event, "involvedObject.uid") != set_uid) continue;
-    if (message.find(fmt::format("Pod {} in StatefulSet", pod)) == std::string::npos) continue;
+    if (!IsAboutPod(message, pod)) continue;
     const uint64_t at = kube::ParseTime(StringAt(event, "lastTimestamp")).value_or(0);
     if (at < newest) continue;
     newest = at;

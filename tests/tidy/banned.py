@@ -1,6 +1,7 @@
 """Calls that would make the node's logic depend on more than its arguments and ports.
 
 The simulator can replay a seed only if core, protocol and service get time, randomness, threads and order from outside.
+No code of the product decides by the text of a message, so that a better wording changes nothing (STYLE.md, rule 12).
 """
 
 from __future__ import annotations
@@ -31,12 +32,23 @@ LOOKUP_ONLY = "// tidy: lookup only"
 # The name at the end of a declaration: `std::unordered_map<K, V> by_name_;`
 _DECLARED = re.compile(r">\s*(\w+)\s*(?:;|=|\{)")
 
+PRODUCT = ("common/", "node/", "operator/", "tools/")
+MAY_SEARCH_MESSAGES = (
+    "common/base/error_phrases.h",  # Errors of the product that reach another process only as a text.
+    "operator/cluster/kubernetes_phrases.h",
+    "operator/cluster/objects/refused_field.cc",  # The API server names a refused field only in its text.
+    "node/service/backup/backup_verification.cc",  # Only so as not to name a file twice.
+)
+_SEARCHED_MESSAGE = re.compile(r"\b\w*message(?:_|\(\))?(?:\.|->)(?:r?find|starts_with|ends_with|contains|compare)\(")
+
 
 def check(tree: Tree) -> Iterator[Violation]:
     for file in tree.cpp:
         if file.path.startswith(FOLDERS):
             yield from _banned_calls(file)
             yield from _unordered_containers(file)
+        if file.path.startswith(PRODUCT) and file.path not in MAY_SEARCH_MESSAGES:
+            yield from _searched_messages(file)
     yield from _iterated_lookups(tree)
 
 
@@ -45,6 +57,16 @@ def _banned_calls(file: SourceFile) -> Iterator[Violation]:
         for pattern, why in _BANNED:
             if match := pattern.search(line):
                 yield Violation(file.path, number, "banned call", f"`{match.group(0).strip()}`: {why}")
+
+
+def _searched_messages(file: SourceFile) -> Iterator[Violation]:
+    for number, line in enumerate(file.code_lines, start=1):
+        for match in _SEARCHED_MESSAGE.finditer(line):
+            # A search for one character, such as the end of a line, does not depend on the wording.
+            if file.lines[number - 1].startswith("'", match.end()):
+                continue
+            why = "decide by the code or the detail; if only a text arrives, add a phrase to common/base/error_phrases.h"
+            yield Violation(file.path, number, "message text", f"`{match.group(0)}`: {why}")
 
 
 def _unordered_containers(file: SourceFile) -> Iterator[Violation]:

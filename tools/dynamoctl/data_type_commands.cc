@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/error_phrases.h"
 #include "tools/dynamoctl/commands.h"
 #include "tools/dynamoctl/object_client.h"
 #include "tools/dynamoctl/output_text.h"
@@ -97,11 +98,12 @@ Status RemoveElements(const Settings& settings, const DataArguments& arguments) 
 
 // Unlike buckets, bucket types with a datatype must be created before their first use.
 Status WithAdvice(Status done, const std::string& datatype) {
-  constexpr std::string_view kUnknownType = "Unknown bucket type: ";
-  if (done || !done.error().message.starts_with(kUnknownType)) return done;
+  if (done) return done;
   const std::string& message = done.error().message;
-  return Fail(done.error().code, fmt::format("{}; create it with: dynamoctl type create {} --datatype {}", message,
-                                             message.substr(kUnknownType.size()), datatype));
+  const auto type = phrase::UnknownTypeIn(message);
+  if (!type) return done;
+  return Fail(done.error().code,
+              fmt::format("{}; create it with: dynamoctl type create {} --datatype {}", message, *type, datatype));
 }
 
 }  // namespace

@@ -11,21 +11,12 @@
 #include <utility>
 
 #include "common/base/backoff.h"
+#include "common/base/error_phrases.h"
 #include "common/base/result.h"
 
 namespace dynamo::ctl {
 
-// Neither HTTP nor the protocol of Redis has a code for a missing quorum.
-inline bool LacksQuorum(std::string_view message) {
-  return message.find("_val_unsatisfied,") != message.npos || message.find("-value unsatisfied: ") != message.npos ||
-         message.find("no majority of the owners") != message.npos;
-}
-
-// Nor for the limit of a user, who pays off what it has spent above that within five minutes.
-inline bool IsAboveLimit(std::string_view message) {
-  return message.find(" exceeds its limit of ") != message.npos &&
-         message.find(" per second; try again later") != message.npos;
-}
+// A user pays off what it has spent above its limit within five minutes.
 inline constexpr std::chrono::minutes kAboveLimitMax{6};
 
 // Whether the same call may succeed later.
@@ -71,9 +62,9 @@ class Retries {
       const Duration wait = backoff.Next();
       auto result = call();
       if (result || !IsTransient(result.error().code)) return result;
-      const auto until = IsAboveLimit(result.error().message) ? last + kAboveLimitMax : last;
+      const auto until = phrase::IsAboveLimit(result.error().message) ? last + kAboveLimitMax : last;
       const bool late = std::chrono::steady_clock::now() + wait > until;
-      if (of_key && LacksQuorum(result.error().message)) {
+      if (of_key && phrase::LacksQuorum(result.error().message)) {
         if (late) *waited_for_quorum_ = true;
         if (*waited_for_quorum_) return Fail(Errc::kQuorumUnmet, result.error().message);
       } else if (late) {

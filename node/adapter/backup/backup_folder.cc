@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "common/base/backup_file_name.h"
+#include "common/base/error_phrases.h"
 
 namespace dynamo {
 namespace {
@@ -77,8 +78,7 @@ bool MayPassByItself(const Status& status) { return !status && status.error().co
 Error BackupFolder::Failed(const char* tried, const std::string& name, int error) const {
   std::error_code ignored;
   if (!std::filesystem::is_directory(path_, ignored)) {
-    return {Errc::kStorage,
-            fmt::format("this node has no folder {}; mount the file system that all nodes share", path_)};
+    return {Errc::kStorage, fmt::format("{} {}; mount the file system that all nodes share", phrase::kNoFolder, path_)};
   }
   const std::string what = fmt::format("cannot {} {}/{}", tried, path_, name);
   const std::string reason = std::generic_category().message(error);

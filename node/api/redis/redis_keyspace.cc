@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "common/base/error_phrases.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/replication/error_details.h"
 #include "node/core/replication/quorum.h"
@@ -62,7 +63,8 @@ Async<Result<RedisKeyspace::Names>> RedisKeyspace::NamesFrom(int database, uint6
                                                    redis::BucketOf(database), redis::NameBefore(cursor), std::nullopt});
   if (!page) co_return Fail(page.error());
   if (page->no_majority && env_->redis->IsConsistent(redis::TypeOfDatabase(database)))
-    co_return Fail(Errc::kUnavailable, "no majority of the owners of some keys answers, so the listing may lack keys");
+    co_return Fail(Errc::kUnavailable,
+                   std::string(phrase::kNoMajority) + " of some keys answers, so the listing may lack keys");
   Names names;
   names.no_majority = page->no_majority;
   size_t count = page->names.size();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "common/base/error_phrases.h"
+
 namespace dynamo {
 
 Listing::Listing(const ApiEnv* env, ListRequest request, Gaps gaps)
@@ -18,7 +20,8 @@ Async<Result<std::vector<std::string>>> Listing::Next() {
   auto page = co_await env_->listings->List(request_);
   if (!page) co_return Fail(std::move(page.error()));
   if (page->no_majority && gaps_ == Gaps::kUnmarked && env_->redis->IsConsistent(request_.type))
-    co_return Fail(Errc::kUnavailable, "no majority of the owners of some keys answers, so the listing may lack names");
+    co_return Fail(Errc::kUnavailable,
+                   std::string(phrase::kNoMajority) + " of some keys answers, so the listing may lack names");
   request_.after = std::move(page->through);
   ended_ = !page->more;
   no_majority_ |= page->no_majority;

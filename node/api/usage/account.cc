@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/error_phrases.h"
 #include "common/base/hash.h"
 #include "node/core/version/ordered_bucket.h"
 
@@ -35,8 +36,8 @@ Status Account::Admit(const User* user, ClientRequest request) {
   const auto admit = [&](const Limit& limit, const char* what) -> Status {
     if (limits_->Admit(limit, now, request.follows == ClientRequest::Follows::kAdmitted)) return {};
     return Fail({Errc::kOverloaded,
-                 fmt::format("overload: user {} exceeds its limit of {:.0f} {} per second; try again later", user_,
-                             limit.rate.per_second, what),
+                 fmt::format("overload: user {}{}{:.0f} {}{}", user_, phrase::kExceedsLimit, limit.rate.per_second,
+                             what, phrase::kPerSecondTryLater),
                  Effect::kNone});
   };
   if (request.follows == ClientRequest::Follows::kRefused && !admitted_) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/error_phrases.h"
 #include "common/base/text.h"
 #include "node/core/values/key_text.h"
 #include "node/env/async/shard_call.h"
@@ -11,8 +12,6 @@
 
 namespace dynamo {
 namespace {
-
-constexpr const char* kHasKey = "it has the key ";
 
 // On the shard's own thread.
 Async<Status> CheckHasNoKey(Shard* shard, peer::TypeCheck check) {
@@ -39,7 +38,7 @@ Async<Status> CheckHasNoKey(Shard* shard, peer::TypeCheck check) {
     begin = EndOfPrefix(Bytes(entry.substr(0, entry.size() - name.remaining())));
     if (IsTypeOfRedis(check.type()) && IsOrdered(check.type(), bucket)) continue;
     const ObjectKey key{check.type(), bucket, Bytes(name.Raw(name.remaining()))};
-    co_return Fail(Errc::kConflict, kHasKey + ToString(key));
+    co_return Fail(Errc::kConflict, phrase::kHasKey + ToString(key));
   }
 }
 
@@ -123,7 +122,7 @@ Async<Status> TypeDeletion::CheckNameIsFree(CreateBucketType* wanted) {
   const uint64_t deleted_at = type->deleted_at;
   const Status free = co_await AskAllMembers(wanted->name, /*leftovers=*/!TakesLeftovers(shard_->topology(), *wanted));
   if (!free) {
-    const bool has_key = free.error().message.find(kHasKey) != std::string::npos;
+    const bool has_key = phrase::TypeHasKey(free.error().message);
     co_return Fail(free.error().code, fmt::format("the name of the deleted bucket type {} is not free yet: {}{}",
                                                   wanted->name, free.error().message,
                                                   has_key ? "; repeat the deletion, which brings the type back" : ""));

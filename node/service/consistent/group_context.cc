@@ -6,6 +6,7 @@
 #include <set>
 #include <tuple>
 
+#include "common/base/error_phrases.h"
 #include "node/core/topology/disaster_recovery.h"
 #include "node/protocol/messages.h"
 #include "node/service/consistent/group_batches.h"
@@ -55,9 +56,8 @@ std::vector<KeyName> GroupContext::MissingKeysOf(const peer::GroupCall& call, co
 }
 
 Error GroupContext::NoMajority() const {
-  return {Errc::kUnavailable,
-          fmt::format("no majority of the owners of partition {} answers, which the consistent bucket type {} needs",
-                      id.partition, id.type)};
+  return {Errc::kUnavailable, fmt::format("{} of partition {} answers, which the consistent bucket type {} needs",
+                                          phrase::kNoMajority, id.partition, id.type)};
 }
 
 // ---- Messages

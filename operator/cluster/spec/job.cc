@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/admin/restore_outcome.h"
+#include "common/base/error_phrases.h"
 #include "common/base/hash.h"
 #include "common/base/text.h"
 #include "common/base/url_prefix.h"
@@ -251,14 +252,15 @@ std::string NewScheduledBackupId(const Job& job, const std::string& cluster_id, 
 }
 
 std::string InWordsOfResources(std::string error) {
-  constexpr std::string_view kOption = "(--share)";
-  if (error.ends_with(kOption)) error.replace(error.size() - kOption.size(), kOption.size(), "(spec.share: true)");
-  if (error.find("there are no credentials for S3") != std::string::npos) {
-    return "there are no credentials for S3: name a Secret in spec.backup.credentialsSecret of the DynamoCluster, or "
-           "on "
-           "EKS give the nodes' service account a role";
+  if (phrase::EndsWithShareOption(error)) {
+    error.resize(error.size() - phrase::kShareOption.size());
+    error += "(spec.share: true)";
   }
-  if (error.find("this node has no folder") != std::string::npos)
+  if (phrase::LacksS3Credentials(error)) {
+    return "there are no credentials for S3: name a Secret in spec.backup.credentialsSecret of the DynamoCluster, or "
+           "on EKS give the nodes' service account a role";
+  }
+  if (phrase::LacksFolder(error))
     error += ": file:///backups needs spec.backup.volumeClaim of the DynamoCluster, and a folder below it must exist";
   return error;
 }

@@ -7,6 +7,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/text.h"
+#include "operator/cluster/kubernetes_phrases.h"
 #include "operator/cluster/predecessor.h"
 #include "operator/controller/backup/restore_log.h"
 #include "operator/controller/resource_metrics.h"
@@ -257,9 +258,7 @@ NextPass ScheduleReconciler::Pass(Subject* subject) {
 
 NextPass ScheduleReconciler::OnRefused(Subject* subject, const BackupSchedule& schedule,
                                        const kube::ApiError& refusal) {
-  // The API server has no other sign for this refusal than its text.
-  const bool by_quota = refusal.message.find("exceeded quota") != std::string::npos;
-  const Job* dispensable = by_quota ? schedule.Dispensable() : nullptr;
+  const Job* dispensable = IsAboutQuota(refusal.message) ? schedule.Dispensable() : nullptr;
   if (dispensable == nullptr) return tl::unexpected(refusal);
   auto done = subject->WriteStatus({{"lastFailed", NameOrNull(schedule.LastFailed())}});
   if (done) done = DeleteResource(subject->object(), *dispensable);

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/base/backoff.h"
+#include "common/base/error_phrases.h"
 #include "common/base/text.h"
 #include "tools/dynamoctl/retries.h"
 
@@ -40,7 +41,7 @@ std::string Encode(std::span<const RedisCommand> commands) {
 }
 
 bool IsRefusedByLimit(const RedisReply& reply) {
-  return reply.kind == RedisReply::Kind::kError && IsAboveLimit(reply.text);
+  return reply.kind == RedisReply::Kind::kError && phrase::IsAboveLimit(reply.text);
 }
 
 // The number of commands before those at the end that a limit has refused. A refused EXEC stands for its transaction.
@@ -136,9 +137,10 @@ RedisClient::RedisClient(RedisAddress address) : address_(std::move(address)) {}
 
 tl::unexpected<Error> RedisClient::Failed(Errc code, std::string_view why) {
   connection_->Close();
-  return Fail(code,
-              fmt::format("no response from the Redis port {}: {}; check the address, and that the server is running",
-                          ToString(HostPort{address_.server.host, address_.server.port}), why));
+  std::string message =
+      fmt::format("no response from the Redis port {}: {}; check the address, and that the server is running",
+                  ToString(HostPort{address_.server.host, address_.server.port}), why);
+  return Fail({code, std::move(message), Effect::kUnstated, NoResponse{}});
 }
 
 error_code RedisClient::ReadLine(std::string* line) {

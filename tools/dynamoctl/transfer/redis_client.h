@@ -41,6 +41,9 @@ using RedisCommand = std::vector<std::string>;
 // Connects with the first command, and again after an error. Calls block.
 class RedisClient {
  public:
+  // The detail of an error after which the server has not replied.
+  struct NoResponse {};
+
   explicit RedisClient(RedisAddress address);
 
   // Runs the commands in one of the server's databases, and returns a reply to each, which can be an error. Replies are

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/error_phrases.h"
 #include "common/base/text.h"
 #include "node/core/redis/key_name.h"
 #include "tools/dynamoctl/name_list.h"
@@ -153,10 +154,9 @@ class RedisImporter {
       return Fail(Errc::kInvalidArgument,
                   fmt::format("{}: {}", import_.target.server.host, Unexpected("EXISTS", *reply)));
     }
-    const bool silent = reply.error().message.starts_with("no response");
+    const bool silent = reply.error().As<RedisClient::NoResponse>() != nullptr;
     if (silent) return Fail(reply.error().code, reply.error().message + " with --redis-port");
-    const bool of_key =
-        reply.error().message.find(fmt::format("{}/", redis::TypeOfDatabase(database))) != std::string::npos;
+    const bool of_key = phrase::NamesKeyOfType(reply.error().message, redis::TypeOfDatabase(database));
     return Fail(reply.error().code, (of_key ? "a test read from the cluster failed: " : "") + reply.error().message);
   }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/base/error_phrases.h"
 #include "node/api/riak/http/http_api.h"
 #include "node/protocol/error_text.h"
 
@@ -23,11 +24,11 @@ std::optional<std::string> RiakSentence(const Error& error) {
   if (shortfall->which != QuorumShortfall::Which::kNodeConfirms) {
     for (char& c : name) c = static_cast<char>(c - 'a' + 'A');
   }
-  return fmt::format("{}-value unsatisfied: {}/{}", name, shortfall->got, shortfall->want);
+  return fmt::format("{}{}{}/{}", name, phrase::kUnsatisfiedSentence, shortfall->got, shortfall->want);
 }
 
 std::string ErrorBody(const Error& error) {
-  if (const auto* type = error.As<UnknownBucketType>()) return "Unknown bucket type: " + type->name;
+  if (const auto* type = error.As<UnknownBucketType>()) return std::string(phrase::kUnknownType) + type->name;
   const std::optional<std::string> sentence = RiakSentence(error);
   if (!sentence) return FullText(error);
   return error.message.empty() ? *sentence : fmt::format("{}\n{}{}", *sentence, error.message, TextOf(error.effect));
