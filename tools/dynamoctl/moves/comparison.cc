@@ -80,15 +80,7 @@ class SegmentComparison {
 
   // In the order of the keys.
   Result<std::vector<Sighting>> Look(const ComparedSide& side, const json::array& keys) const {
-    const TableKey& key = side.table->key();
-    std::map<Hash128, Sighting> found;
-    const Status read =
-        side.table->Read(keys, [&](const json::value& item) { found[key.DigestOf(item)] = SightingOf(item, side); });
-    if (!read) return Fail(read.error());
-    std::vector<Sighting> sightings;
-    sightings.reserve(keys.size());
-    for (const json::value& each : keys) sightings.push_back(found[key.DigestOf(each)]);
-    return sightings;
+    return side.table->ReadSummaries<Sighting>(keys, [&](const json::value& item) { return SightingOf(item, side); });
   }
 
   Status LookUp(const ComparedSide& scanned, const json::array& items) {

@@ -86,13 +86,7 @@ Status LiveTable::Read(const json::array& keys, const std::function<void(json::v
 }
 
 Result<std::vector<std::optional<Hash128>>> LiveTable::ReadDigests(const json::array& keys) {
-  std::map<Hash128, std::optional<Hash128>> found;
-  const Status read = Read(keys, [&](const json::value& item) { found[key_.DigestOf(item)] = DigestOfItem(item); });
-  if (!read) return Fail(read.error());
-  std::vector<std::optional<Hash128>> digests;
-  digests.reserve(keys.size());
-  for (const json::value& key : keys) digests.push_back(found[key_.DigestOf(key)]);
-  return digests;
+  return ReadSummaries<std::optional<Hash128>>(keys, [](const json::value& item) { return DigestOfItem(item); });
 }
 
 Status LiveTable::Write(ItemChanges changes, const WriteTerms& terms) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <boost/asio/thread_pool.hpp>
+#include <map>
 
 #include "tools/dynamoctl/tables/item_batches.h"
 
@@ -44,6 +45,19 @@ class LiveTable {
   Result<ScannedPage> Scan(size_t segment, const boost::json::value& after);
   // Passes on the items of different keys, in any order.
   Status Read(const boost::json::array& keys, const std::function<void(boost::json::value)>& take);
+  // What `summarize` makes of each key's item, in the order of the keys. Summary(): there is no item.
+  template <class Summary>
+  Result<std::vector<Summary>> ReadSummaries(const boost::json::array& keys,
+                                             const std::function<Summary(const boost::json::value&)>& summarize) {
+    std::map<Hash128, Summary> found;
+    const Status read =
+        Read(keys, [&](const boost::json::value& item) { found[key_.DigestOf(item)] = summarize(item); });
+    if (!read) return Fail(read.error());
+    std::vector<Summary> summaries;
+    summaries.reserve(keys.size());
+    for (const boost::json::value& key : keys) summaries.push_back(found[key_.DigestOf(key)]);
+    return summaries;
+  }
   // The digest of each key's item, in the order of the keys. nullopt: there is no item.
   Result<std::vector<std::optional<Hash128>>> ReadDigests(const boost::json::array& keys);
   // The changes have different keys. Returns when none is under way.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <CLI/CLI.hpp>
 #include <deque>
 #include <sstream>
 
@@ -41,6 +42,13 @@ Status CheckRemoteAnswers(const TablePair& pair, Side source, Retries* retries) 
 }
 
 }  // namespace
+
+const CLI::Option* AddRetryOption(CLI::App* command, int* seconds, std::string_view help) {
+  return command
+      ->add_option("--retry-seconds", *seconds, fmt::format("{}; {} with --follow", help, kRetrySecondsOfAMove))
+      ->check(CLI::NonNegativeNumber)
+      ->capture_default_str();
+}
 
 Status CheckDisturbsNoMove(Existing existing, const boost::json::value& source, const TableAddress& target,
                            const boost::json::value& definition, Retries* retries) {

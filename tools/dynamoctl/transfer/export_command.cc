@@ -303,12 +303,7 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
   AddRemoteLoginOptions(command, &arguments->login);
   for (const char* name : {"--source-password-file", "--source-tls-cert"}) command->get_option(name)->needs(follow);
   const CLI::Option* retry =
-      command
-          ->add_option(
-              "--retry-seconds", arguments->retry_seconds,
-              fmt::format("How long to retry while the node does not respond; {} with --follow", kRetrySecondsOfAMove))
-          ->check(CLI::NonNegativeNumber)
-          ->capture_default_str();
+      AddRetryOption(command, &arguments->retry_seconds, "How long to retry while the node does not respond");
   command->callback([=] {
     arguments->names_port = command->count("--dynamodb-port") > 0;
     if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsOfAMove;

@@ -506,12 +506,7 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
       ->excludes("--ignore-order");
   AddPatternsOption(command, &arguments->dynamodb)->needs(follow)->excludes("--follow-from");
   const CLI::Option* retry =
-      command
-          ->add_option(
-              "--retry-seconds", arguments->retry_seconds,
-              fmt::format("How long to retry while a node does not respond; {} with --follow", kRetrySecondsOfAMove))
-          ->check(CLI::NonNegativeNumber)
-          ->capture_default_str();
+      AddRetryOption(command, &arguments->retry_seconds, "How long to retry while a node does not respond");
   command->callback([=] {
     if (!arguments->follow_from.empty()) arguments->follows = true;
     if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsOfAMove;
