@@ -2,15 +2,15 @@
 
 #include <fmt/format.h>
 
+#include "common/base/check.h"
+
 namespace dynamo::table {
 namespace {
 
 // The pause after a batch is this for each one that travels, so it grows with the root of the round trip.
 constexpr Duration kPauseForABatch = std::chrono::milliseconds(8);
-constexpr size_t kInFlightMax = 16, kSamplesMax = 64;
+constexpr size_t kSamplesMax = 64;
 constexpr size_t kOutboxBatchBytes = 2 * ValueRoom::kSmallBytes;
-// Only an item shows whether it has space again.
-constexpr Duration kPauseForAFullReceiver = std::chrono::seconds(15);
 constexpr Duration kCursorStoredAfter = std::chrono::seconds(5);
 // A receiver that restarts asks for a batch. This covers the loss of that message.
 constexpr Duration kProbeEvery = std::chrono::minutes(10);
@@ -43,9 +43,8 @@ BatchSender::BatchSender(GlobalContext* context, Outbox* outbox, const ListedRep
       job_(context->calls, &context->failures, outbox->partition, [this] { return Turn(); }) {}
 
 void BatchSender::Begin(const std::optional<Mark>& cursor) {
-  answered_ = cursor;
+  progress_.OnTermBegun(cursor);
   last_answer_ = sent_;
-  holds_ = opens_term_ = true;
   store_at_.reset();
   samples_.clear();
   through_ = kSinceEver;
@@ -53,13 +52,13 @@ void BatchSender::Begin(const std::optional<Mark>& cursor) {
 }
 
 void BatchSender::OnAppended() {
-  if (OwnWritesIn(answered_) >= outbox_->end && works()) through_ = shard_->Now();
+  if (OwnWritesIn(answered()) >= outbox_->end && works()) through_ = shard_->Now();
   if (context_->links->reachable.contains(site_)) job_.Wake();
 }
 
 void BatchSender::Probe() {
   probed_after_ = sent_;
-  probes_ = true;
+  progress_.RequestProbe();
   job_.Wake();
 }
 
@@ -73,61 +72,81 @@ WallMicros BatchSender::ClockOfReceiver() const {
   return std::min(clock_->second, ItemStamp::kTimeMax) + static_cast<WallMicros>(passed.count());
 }
 
-bool BatchSender::HasNews() const { return probes_ || !known_ || known_->through < outbox_->end; }
-
 void BatchSender::Review() {
   const bool may_send = works() && context_->links->reachable.contains(site_);
   if (!may_send) walk_room_.reset();
-  probes_ |= shard_->Now() >= probe_at_;
-  const bool stores = works() && store_at_ && shard_->Now() >= *store_at_;
-  if (stores || (may_send && (holds_ || HasNews() || !known_->walk.empty()))) job_.Wake();
+  if (shard_->Now() >= probe_at_) progress_.RequestProbe();
+  const bool stores = works() && is_cursor_due();
+  const bool has_work = progress_.is_held() || progress_.HasNews(outbox_->end) || progress_.is_walking();
+  if (stores || (may_send && has_work)) job_.Wake();
 }
 
 Async<Result<Duration>> BatchSender::Turn() {
   const TablePtr table = context_->Find(outbox_->self);
   if (table == nullptr || !works()) co_return Job::kUntilWoken;
-  if (store_at_ && shard_->Now() >= *store_at_)
-    co_return (co_await StoreCursor(table)).map([] { return Job::kNoPause; });
+  if (is_cursor_due()) co_return (co_await StoreCursor(table)).map([] { return Job::kNoPause; });
   if (!context_->links->reachable.contains(site_)) co_return Job::kUntilWoken;
-  // Each answer wakes the job.
-  if (in_flight_ >= (holds_ || walk_room_ ? 1 : kInFlightMax)) co_return Job::kUntilWoken;
-  if (shard_->Now() < try_at_) co_return try_at_ - shard_->Now();
-  if (std::exchange(holds_, false)) known_ = answered_;
+  switch (progress_.Next(shard_->Now(), /*has_page=*/walk_room_.has_value())) {
+    case SendProgress::Action::kAwaitAnswer: co_return Job::kUntilWoken;  // Each answer wakes the job.
+    case SendProgress::Action::kPause: co_return progress_.retry_at() - shard_->Now();
+    case SendProgress::Action::kSend: break;
+  }
+  progress_.Resume();
+  PrepareWalk();
 
-  const bool walks = known_ && !known_->walk.empty();
-  if (!walks || has_failed_) walk_room_.reset();
-  if (walks && may_walk_ && !has_failed_ && !walk_room_ && !std::exchange(awaits_walk_, true))
-    shard_->env.scope->Spawn(AwaitTurnToWalk());
-  if (!HasNews() && !walk_room_ && (!walks || may_walk_)) co_return Job::kUntilWoken;
+  // Only a read shows whether the walk may begin.
+  const bool asks_to_walk = progress_.is_walking() && !may_walk_;
+  if (!progress_.HasNews(outbox_->end) && !walk_room_ && !asks_to_walk) co_return Job::kUntilWoken;
   Result<Duration> pause = co_await SendNext(table);
-  if (!pause) OnFailure(pause.error());
-  if (!pause) pause.error().message = fmt::format("table {}: {}", table->definition.name, pause.error().message);
+  if (!pause) {
+    progress_.OnFailure(pause.error(), shard_->Now());
+    pause.error().message = fmt::format("table {}: {}", table->definition.name, pause.error().message);
+  }
   co_return pause;
+}
+
+void BatchSender::PrepareWalk() {
+  if (!progress_.is_walking() || progress_.has_failed()) {
+    walk_room_.reset();
+    return;
+  }
+  if (!may_walk_ || walk_room_ || awaits_walk_) return;
+  awaits_walk_ = true;
+  shard_->env.scope->Spawn(AwaitTurnToWalk());
 }
 
 // The procedure also checks the witness of a mark that this leader has not made (rule G17).
 Async<Status> BatchSender::StoreCursor(TablePtr table) {
   store_at_.reset();
-  consistent::Call call = CallOn({}, Acknowledge{outbox_->self, receiver_, answered_, context_->tables->life()});
+  consistent::Call call = CallOn({}, Acknowledge{outbox_->self, receiver_, answered(), context_->tables->life()});
   call.group.partition = outbox_->partition;
   const Result<ReplicaRecord> record =
       (co_await context_->catalog->RunFenced(std::move(table), &call)).and_then(Decode<ReplicaRecord>);
-  if (record) outbox_->on_record(*record);
-  if (record) co_return Status{};
-  // The receiver's next answer replaces a malformed mark.
-  if (record.error().code == Errc::kInvalidArgument) answered_.reset();
-  if (record.error().code != Errc::kInvalidArgument) store_at_ = shard_->Now();
-  OnFailure(record.error());
-  co_return Fail(record.error());
+  if (!record) co_return OnCursorNotStored(record.error());
+  outbox_->on_record(*record);
+  co_return Status{};
+}
+
+Status BatchSender::OnCursorNotStored(const Error& error) {
+  if (error.code == Errc::kInvalidArgument) {
+    // The receiver's next answer replaces a malformed mark.
+    progress_.set_answered(std::nullopt);
+  } else {
+    store_at_ = shard_->Now();
+  }
+  progress_.OnFailure(error, shard_->Now());
+  return Fail(error);
 }
 
 Async<> BatchSender::AwaitTurnToWalk() {
-  co_await shard_->background_admission.Spend(std::exchange(unpaid_walk_bytes_, 0), Urgency::kAwaited);
+  const size_t unpaid = std::exchange(unpaid_walk_bytes_, 0);
+  co_await shard_->background_admission.Spend(unpaid, Urgency::kAwaited);
   Result<ValueRoom::Share> room =
       co_await context_->RoomOf(site_).Await(kOutboxBatchBytes, shard_->Now() + shard_->config->site_timeout);
   awaits_walk_ = false;
-  if (room && works()) walk_room_ = *std::move(room);
-  if (works()) job_.Wake();
+  if (!works()) co_return;
+  if (room) walk_room_ = *std::move(room);
+  job_.Wake();
 }
 
 // Any owner's entries will do, because they never change, and their positions show a gap.
@@ -137,7 +156,7 @@ Async<Result<BatchSender::Listed>> BatchSender::ListOutbox(TablePtr table, ReadB
   uint64_t position = read->known->through;
   Range range = RangeWithPrefix(layout.RecordOf(outbox_->self, outbox_->partition));
   range.KeepAfter(layout.OutboxEntry(outbox_->self, outbox_->partition, position).key);
-  range.keys_max = static_cast<uint32_t>(keys_max_);
+  range.keys_max = static_cast<uint32_t>(progress_.keys_max());
   range.bytes_max = std::clamp<uint64_t>(outbox_->end - position, ValueRoom::kUncountedBytes, kSmallPageBytes);
   const Result<Records> page =
       (co_await context_->calls->Run(CallOnRange(std::move(range), Look(), peer::GroupCall::LEADER_READ)))
@@ -171,17 +190,19 @@ void BatchSender::ReportPace(const Sent& sent) const {
 }
 
 Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
-  const bool was_probing = std::exchange(probes_, false);
+  const bool was_probing = progress_.TakeProbe();
   std::optional<ValueRoom::Share> room = std::exchange(walk_room_, std::nullopt);
   const bool has_page = room.has_value();
-  ReadBatch read{outbox_->self, receiver_, kOutboxBatchBytes, hashes_, known_};
+  ReadBatch read{outbox_->self, receiver_, kOutboxBatchBytes, hashes_, progress_.known()};
   std::vector<KeyName> keys;
   Result<Listed> listed = Listed();
-  if (known_ && known_->through < outbox_->end && (may_walk_ || known_->proved) && !has_failed_)
+  const bool is_behind = read.known && read.known->through < outbox_->end;
+  if (is_behind && (may_walk_ || read.known->proved) && !progress_.has_failed())
     listed = co_await ListOutbox(table, &read, &keys);
   if (!listed) co_return Fail(std::move(listed.error()));
   if (!room) {
-    const size_t wanted = std::max(listed->bytes, std::exchange(room_wanted_, 0));
+    const size_t wanted = std::max(listed->bytes, room_wanted_);
+    room_wanted_ = 0;
     Result<ValueRoom::Share> share =
         co_await context_->RoomOf(site_).Await(wanted, shard_->Now() + shard_->config->site_timeout);
     if (!share) co_return Fail(std::move(share.error()));
@@ -192,7 +213,7 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   call.group.partition = outbox_->partition;
   if (has_page) {
     call.range = RangeOfWalk(table->layout, table->schema(), outbox_->partition, *read.known);
-    call.range->keys_max = static_cast<uint32_t>(keys_max_);
+    call.range->keys_max = static_cast<uint32_t>(progress_.keys_max());
     call.range->bytes_max = kSmallPageBytes;
   }
   const TimePoint asked = shard_->Now();
@@ -200,98 +221,99 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   consistent::Reply reply = co_await context_->catalog->RunFenced(table, &call);
   Result<BatchRead> found = reply.and_then(Decode<BatchRead>);
   if (!found) co_return Fail(std::move(found.error()));
-  if (holds_ || !works() || (!has_page && !room->Grow(reply->size()))) {
+  const bool is_current = !progress_.is_held() && works();
+  const bool may_send = is_current && (has_page || room->Grow(reply->size()));
+  if (!may_send) {
     room_wanted_ = reply->size();
-    probes_ |= was_probing;
+    if (was_probing) progress_.RequestProbe();
     co_return Job::kNoPause;
   }
   if (appends == outbox_->appends) outbox_->end = found->end;
   AddSample({asked, found->last_own});
-  const bool has_leave_to_walk = !std::exchange(may_walk_, found->may_walk) && may_walk_;
+  const bool has_leave_to_walk = found->may_walk && !may_walk_;
+  may_walk_ = found->may_walk;
   Batch& batch = found->batch;
-  if (!was_probing && !DiffersInPositions(batch.mark, known_))
-    co_return has_leave_to_walk ? Job::kNoPause : may_walk_ ? 2 * LeaderJob::kSoon : Job::kUntilWoken;
+  if (!was_probing && !DiffersInPositions(batch.mark, progress_.known())) {
+    if (has_leave_to_walk) co_return Job::kNoPause;
+    co_return may_walk_ ? 2 * LeaderJob::kSoon : Job::kUntilWoken;
+  }
 
-  const Sent sent{++sent_, batch.mark,        batch.entries.size(), has_page, batch.page.has_value(),
+  ++sent_;
+  const Sent sent{sent_,   batch.mark,        batch.entries.size(), has_page, batch.page.has_value(),
                   *listed, table->schema().id};
   if (has_page) unpaid_walk_bytes_ += batch.page ? batch.page->bytes : reply->size();
-  const bool has_backlog = read.ends.size() == keys_max_ || 2 * listed->bytes > kOutboxBatchBytes;
-  batch.opens_term = opens_term_;
-  holds_ = has_page || has_failed_ || !known_ || keys_max_ == 1;
-  known_ = batch.mark;
+  const bool has_backlog = read.ends.size() == progress_.keys_max() || 2 * listed->bytes > kOutboxBatchBytes;
+  batch.opens_term = progress_.opens_term();
+  progress_.OnSent(batch.mark, has_page);
   probe_at_ = shard_->Now() + kProbeEvery;
-  ++in_flight_;
   Async<Result<Arrived>> answer =
       context_->Ask(site_, SendBatch{RouteTo(*table, receiver_), outbox_->partition, std::move(batch)}, kNoDeadline,
                     has_page ? SiteLinks::Lane::kBulk : SiteLinks::Lane::kWrites);
   shard_->env.scope->Spawn(AwaitAnswer(std::move(answer), sent, *std::move(room)));
-  co_return has_backlog || has_page ? Job::kNoPause : kPauseForABatch* static_cast<int64_t>(in_flight_);
+  if (has_backlog || has_page) co_return Job::kNoPause;
+  co_return static_cast<int64_t>(progress_.in_flight()) * kPauseForABatch;
 }
 
 Async<> BatchSender::AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, ValueRoom::Share /*room*/) {
   const Result<Arrived> arrived = co_await std::move(answer);
-  --in_flight_;
+  progress_.OnReturned();
   if (sent.number > last_answer_) {
     last_answer_ = sent.number;
-    arrived ? OnAnswer(sent, *arrived) : OnFailure(arrived.error());
+    if (arrived) {
+      OnAnswer(sent, *arrived);
+    } else {
+      progress_.OnFailure(arrived.error(), shard_->Now());
+    }
   }
   if (works()) job_.Wake();
 }
 
 void BatchSender::OnAnswer(const Sent& sent, const Arrived& arrived) {
-  using enum Arrived::Outcome;
-  const bool is_accepted = arrived.outcome == kAccepted;
+  const bool is_accepted = arrived.outcome == Arrived::Outcome::kAccepted;
   clock_ = {shard_->Now(), arrived.now};
-  const std::optional<Mark> before = std::exchange(answered_, is_accepted ? sent.mark : arrived.mark);
-  if (before != answered_) {
+  const std::optional<Mark> before = answered();
+  progress_.set_answered(is_accepted ? sent.mark : arrived.mark);
+  if (before != answered()) {
     // Walks wait for the stored cursors to have the list (rule G20).
     const bool is_urgent = !is_accepted || !before || before->list != sent.mark.list;
     const TimePoint due = shard_->Now() + (is_urgent ? Duration(0) : kCursorStoredAfter);
     store_at_ = std::min(store_at_.value_or(due), due);
   }
-  if (arrived.outcome == kOtherList) context_->RefreshSoon();
-  if (arrived.outcome == kOtherPage) hashes_ = false;
-  if (!is_accepted) {
-    holds_ = probes_ = true;
-    if (arrived.outcome != kOtherMark && arrived.outcome != kOtherPage)
-      OnFailure({Errc::kUnavailable, fmt::format("site {}: {}", site_, TextOfRefusal(arrived.outcome))});
-    return;
+  if (is_accepted) {
+    OnAccepted(sent, arrived);
+  } else {
+    OnRefused(arrived.outcome);
   }
-
-  for (; !samples_.empty() && OwnWritesIn(answered_) >= samples_.front().last_own; samples_.pop_front())
-    through_ = std::max(through_, samples_.front().time);
-  counters_.sent.Add(sent.entries);
-  ReportPace(sent);
-  if (sent.has_page) counters_.walked.Add();
-  if (sent.has_page && !sent.has_hash && sent.entries > 0) hashes_ = 2 * arrived.stored < sent.entries;
-  opens_term_ = false;
-  accepted_ = sent.number;
-  // An empty batch does not show that the receiver takes items again.
-  if (std::exchange(has_failed_, false) && (HasNews() || !sent.mark.walk.empty())) return;
-  keys_max_ = std::min(2 * keys_max_, Batch::kKeysMax);
-  backoff_.Reset();
-  error_.clear();
 }
 
-// A few keys can name items that are too large for one call, here or there.
-void BatchSender::OnFailure(const Error& error) {
-  constexpr size_t kShrinksBy = 16;
-  holds_ = probes_ = true;
-  if (error.code == Errc::kTooLarge && keys_max_ > 1) {
-    keys_max_ = std::max<size_t>(1, keys_max_ / kShrinksBy);
-    return;
+void BatchSender::OnAccepted(const Sent& sent, const Arrived& arrived) {
+  while (!samples_.empty() && OwnWritesIn(answered()) >= samples_.front().last_own) {
+    through_ = std::max(through_, samples_.front().time);
+    samples_.pop_front();
   }
-  error_ = error.message;
-  if (error.code == Errc::kReadOnly) {
-    keys_max_ = 1;
-    has_failed_ = true;
-    try_at_ = shard_->Now() + kPauseForAFullReceiver;
-    return;
+  counters_.sent.Add(sent.entries);
+  ReportPace(sent);
+  if (sent.has_page) {
+    counters_.walked.Add();
+    if (!sent.has_hash && sent.entries > 0) hashes_ = 2 * arrived.stored < sent.entries;
   }
-  if (!std::exchange(has_failed_, true) || in_flight_ == 0) try_at_ = shard_->Now() + backoff_.Next();
+  accepted_ = sent.number;
+  progress_.OnAccepted(sent.mark, outbox_->end);
+}
+
+void BatchSender::OnRefused(Arrived::Outcome outcome) {
+  using enum Arrived::Outcome;
+  if (outcome == kOtherList) {
+    context_->RefreshSoon();
+  } else if (outcome == kOtherPage) {
+    hashes_ = false;
+  }
+  if (outcome == kOtherMark || outcome == kOtherPage) return progress_.OnRefused();
+  progress_.OnFailure({Errc::kUnavailable, fmt::format("site {}: {}", site_, TextOfRefusal(outcome))}, shard_->Now());
 }
 
 void BatchSender::AddSample(Sample sample) {
+  DYNAMO_CHECK(samples_.empty() || samples_.back().time <= sample.time);  // Rule G9.
   const bool replaces =
       !samples_.empty() && (samples_.back().last_own == sample.last_own || samples_.size() == kSamplesMax);
   if (replaces) samples_.pop_back();

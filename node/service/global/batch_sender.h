@@ -1,10 +1,12 @@
 // Sends one partition of a global table to one other replica, from the partition's leader (rules G7 to G9).
 //
 // Batches of the outbox do not wait for the answers to earlier ones. A batch with a page of a walk travels alone.
+// SendProgress has the states.
 #pragma once
 
 #include <deque>
 
+#include "node/core/table/global/send_progress.h"
 #include "node/service/global/global_context.h"
 #include "node/service/values/table/leader_job.h"
 
@@ -37,15 +39,15 @@ class BatchSender {
   // The receiver is no longer listed.
   void Retire() { retired_ = true; }
   // It may be destroyed.
-  bool idle() const { return !job_.running() && in_flight_ == 0 && !awaits_walk_; }
+  bool idle() const { return !job_.running() && progress_.in_flight() == 0 && !awaits_walk_; }
 
   // The receiver's last answer.
-  const std::optional<Mark>& answered() const { return answered_; }
+  const std::optional<Mark>& answered() const { return progress_.answered(); }
   // What clients of the partition have written here before this time has arrived.
   TimePoint through() const { return through_; }
   // The receiver has accepted a batch that was sent after the last Probe.
   bool is_confirmed() const { return accepted_ > probed_after_; }
-  const std::string& error() const { return error_; }
+  const std::string& error() const { return progress_.error(); }
   // The receiver's clock has at least this time.
   WallMicros ClockOfReceiver() const;
 
@@ -70,9 +72,11 @@ class BatchSender {
   };
 
   bool works() const;
-  bool HasNews() const;
+  bool is_cursor_due() const { return store_at_ && shard_->Now() >= *store_at_; }
   Async<Result<Duration>> Turn();
   Async<Status> StoreCursor(TablePtr table);
+  Status OnCursorNotStored(const Error& error);
+  void PrepareWalk();
   Async<Result<Duration>> SendNext(TablePtr table);
   // Adds the keys that follow the known mark to the call, and returns the size of their items. Both outlive the call.
   Async<Result<Listed>> ListOutbox(TablePtr table, ReadBatch* read, std::vector<KeyName>* keys);
@@ -80,7 +84,8 @@ class BatchSender {
   Async<> AwaitTurnToWalk();
   Async<> AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, ValueRoom::Share room);
   void OnAnswer(const Sent& sent, const Arrived& arrived);
-  void OnFailure(const Error& error);
+  void OnAccepted(const Sent& sent, const Arrived& arrived);
+  void OnRefused(Arrived::Outcome outcome);
   void AddSample(Sample sample);
 
   GlobalContext* context_;
@@ -90,19 +95,13 @@ class BatchSender {
   const std::string site_;
   const GlobalContext::Counters counters_;
 
-  std::optional<Mark> known_;  // The next batch continues it.
-  std::optional<Mark> answered_;
+  SendProgress progress_;
   std::optional<std::pair<TimePoint, WallMicros>> clock_;                  // When the last answer came, and its time.
   uint64_t sent_ = 0, last_answer_ = 0, accepted_ = 0, probed_after_ = 0;  // The numbers of batches.
-  size_t in_flight_ = 0;
-  bool holds_ = false;  // The batches that travel may be refused, so the next one waits, and continues `answered_`.
-  bool probes_ = false, opens_term_ = false, retired_ = false;
-  bool has_failed_ = false;  // Batches are empty until one is accepted.
-  TimePoint probe_at_{}, try_at_{};
-  Backoff backoff_{std::chrono::milliseconds(50), std::chrono::seconds(2)};
-  std::string error_;
-  std::optional<TimePoint> store_at_;  // `answered_` is not the stored cursor.
-  size_t keys_max_ = Batch::kKeysMax, room_wanted_ = 0;
+  bool retired_ = false;
+  TimePoint probe_at_{};
+  std::optional<TimePoint> store_at_;  // The last answer is not the stored cursor.
+  size_t room_wanted_ = 0;
 
   bool may_walk_ = false, hashes_ = true, awaits_walk_ = false;
   std::optional<ValueRoom::Share> walk_room_;

@@ -18,7 +18,8 @@ ReplicaId ReplicaOf(const Definition& definition) { return definition.replicatio
 // "eu:active,us:joining".
 std::string ReplicasText(const Definition& definition) {
   constexpr const char* kPhases[] = {"joining", "active", "leaving", "stale"};
-  if (!definition.replication || definition.state == State::kDeleting) return definition.replication ? "left" : "none";
+  if (!definition.replication) return "none";
+  if (definition.state == State::kDeleting) return "left";
   std::string text;
   for (const ListedReplica& replica : definition.replication->shared.replicas)
     text += fmt::format("{}{}:{}", text.empty() ? "" : ",", replica.site, kPhases[static_cast<size_t>(replica.phase)]);
@@ -85,11 +86,17 @@ Async<Status> GlobalContext::ReadCatalog() {
   for (const auto& [id, version] : head->global) {
     const auto known = std::ranges::find(tables_, id, [](const auto& each) { return each.second->schema().id; });
     Result<TablePtr> table = known != tables_.end() ? known->second : co_await catalog->FindById(id, deadline);
-    if (table && (*table)->version < version) table = co_await catalog->Load((*table)->definition.name, deadline);
-    if (!table && table.error().code != Errc::kNotFound) co_return Fail(std::move(table.error()));
-    if (table && (*table)->schema().id == id && IsGlobal(**table)) now[ReplicaOf((*table)->definition)] = *table;
+    const bool is_outdated = table && (*table)->version < version;
+    if (is_outdated) table = co_await catalog->Load((*table)->definition.name, deadline);
+    if (!table) {
+      if (table.error().code == Errc::kNotFound) continue;
+      co_return Fail(std::move(table.error()));
+    }
+    if ((*table)->schema().id == id && IsGlobal(**table)) now[ReplicaOf((*table)->definition)] = *table;
   }
-  if (std::exchange(tables_, now) != now && on_change_) on_change_();
+  const bool has_changed = tables_ != now;
+  tables_ = std::move(now);
+  if (has_changed && on_change_) on_change_();
   co_return Status{};
 }
 
@@ -124,7 +131,8 @@ Async<Result<Definition>> GlobalContext::ChangeDefinition(TablePtr table, Change
     auto stored = co_await catalog->Swap(known.name, SwapDefinition{(*now)->version, std::move(next)}, deadline);
     if (!stored && stored.error().code == Errc::kConflict) continue;
     RefreshSoon();
-    if (!stored || !*stored) co_return Fail(stored ? MalformedRecord() : std::move(stored.error()));
+    if (!stored) co_return Fail(std::move(stored.error()));
+    if (!stored->has_value()) co_return Fail(MalformedRecord());
     shard->env.log.Info("table_replicas_changed table={} replicas={}", known.name, ReplicasText(**stored));
     co_return **std::move(stored);
   }

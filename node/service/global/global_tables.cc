@@ -45,7 +45,8 @@ GlobalTables::~GlobalTables() = default;
 ReplicaHandler& GlobalTables::handler() { return parts_->changes; }
 
 void GlobalTables::OnTopology() {
-  if (!HasSharedTables(shard_->topology()) || std::exchange(started_, true)) return;
+  if (!HasSharedTables(shard_->topology()) || started_) return;
+  started_ = true;
   if (shard_->ShardOf(kCatalogPartition) == shard_->env.link->self()) parts_->keeper.emplace(&parts_->context, sites_);
   parts_->context.KeepRefreshing([this] { Review(); });
   Job::Every(shard_->env.scope, shard_->env.clock, std::chrono::seconds(1), [this] { Review(); });
@@ -74,14 +75,16 @@ void GlobalTables::OnNews(PartitionId partition, const Surroundings::ReplicaNews
 // After a failure the other site takes its next address. That helps only if this node is cut off from its own site.
 Async<Result<peer::SiteTableReply>> GlobalTables::ServeSite(std::string site, Bytes call) {
   Result<Bytes> reply = co_await parts_->server.Serve(std::move(site), std::move(call));
-  const std::vector<NodeId> members = reply ? std::vector<NodeId>() : shard_->topology().MemberIds();
-  if (!reply &&
-      2 * std::ranges::count_if(members, [this](NodeId id) { return shard_->IsUp(id); }) <= std::ssize(members))
-    co_return Fail(std::move(reply.error()));
   peer::SiteTableReply answer;
-  if (!reply) answer.set_code(static_cast<uint32_t>(reply.error().code));
-  if (!reply) answer.set_error(std::move(reply.error().message));
-  if (reply) answer.set_reply(*std::move(reply));
+  if (reply) {
+    answer.set_reply(*std::move(reply));
+    co_return answer;
+  }
+  const std::vector<NodeId> members = shard_->topology().MemberIds();
+  const auto members_up = std::ranges::count_if(members, [this](NodeId id) { return shard_->IsUp(id); });
+  if (2 * members_up <= std::ssize(members)) co_return Fail(std::move(reply.error()));
+  answer.set_code(static_cast<uint32_t>(reply.error().code));
+  answer.set_error(std::move(reply.error().message));
   co_return answer;
 }
 

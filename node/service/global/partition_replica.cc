@@ -87,11 +87,12 @@ Async<Result<Duration>> PartitionReplica::Turn() {
   } else if (context_->shard->Now() >= purge_at_) {
     pause = (co_await PurgeOldGraves(table)).map([] { return Job::kUntilWoken; });
   }
-  if (!pause && pause.error().code == Errc::kNotFound) {
+  if (pause) co_return pause;
+  if (pause.error().code == Errc::kNotFound) {
     context_->RefreshSoon();
     co_return 4 * LeaderJob::kSoon;
   }
-  if (!pause) pause.error().message = fmt::format("table {}: {}", table->definition.name, pause.error().message);
+  pause.error().message = fmt::format("table {}: {}", table->definition.name, pause.error().message);
   co_return pause;
 }
 
@@ -109,7 +110,9 @@ Async<Result<Duration>> PartitionReplica::AdoptTerms(TablePtr table) {
   }
   outbox_.end = std::max(outbox_.end, (*record)->end);
   ++outbox_.appends;
-  if (StartSenders(*table, **record, /*is_new_term=*/std::exchange(outbox_.term, term) != term)) {
+  const bool is_new_term = outbox_.term != term;
+  outbox_.term = term;
+  if (StartSenders(*table, **record, is_new_term)) {
     adopted_ = (*record)->revision;
     co_return Job::kUntilWoken;
   }
@@ -128,7 +131,11 @@ bool PartitionReplica::StartSenders(const Table& table, const ReplicaRecord& rec
     has_all &= listed != nullptr;
     if (listed == nullptr) continue;
     const auto [sender, is_new] = senders_.try_emplace(other.id, context_, &outbox_, *listed);
-    is_new || is_new_term ? sender->second.Begin(other.cursor) : sender->second.Probe();
+    if (is_new || is_new_term) {
+      sender->second.Begin(other.cursor);
+    } else {
+      sender->second.Probe();
+    }
   }
   return has_all;
 }
@@ -154,10 +161,11 @@ Async<Status> PartitionReplica::PurgeOldGraves(TablePtr table) {
     // The other work does not wait for a long purge.
     if (const TablePtr now = context_->Find(outbox_.self); now == nullptr || HasToAdopt(*now)) co_return Status{};
   }
-  if (!has_early) purged_ = std::max(purged_, position);
-  // A slow clock may have been set since its last answer.
-  for (auto& [id, sender] : senders_) {
-    if (has_early) sender.Probe();
+  if (has_early) {
+    // A slow clock may have been set since its last answer.
+    for (auto& [id, sender] : senders_) sender.Probe();
+  } else {
+    purged_ = std::max(purged_, position);
   }
   proved_earlier_ = proved_;
   purge_at_ = shard->Now() + shard->config->graves_kept_for * (has_early ? kPeriodsForEarlyGraves : 1);

@@ -101,9 +101,9 @@ Async<Result<Definition>> ReplicaChanges::Add(TablePtr table, NewReplica replica
     invite.table.replication = {self, {{first}, {}, ShapeOf(table->schema())}};
   }
   Result<ListedReplica> created = co_await context_->Ask(replica.site, invite, answered_by);
-  if (created && (created->site != replica.site || !CheckShared({{*created}}, table->schema().key)))
-    created = Fail(MalformedRecord());
   if (!created) co_return FailedTo("add the replica", created.error());
+  const bool is_valid = created->site == replica.site && CheckShared({{*created}}, table->schema().key);
+  if (!is_valid) co_return FailedTo("add the replica", MalformedRecord());
 
   GlobalContext::Change list = [&first = *invite.table.replication, &created, table](Definition* definition) -> Status {
     if (!definition->replication) {
@@ -133,9 +133,9 @@ Async<Result<Definition>> ReplicaChanges::Remove(TablePtr table, std::string sit
   }
   const Leave leave{RouteTo(*table, other->id)};
   const Result<ReplicaPhase> phase = co_await context_->Ask(site, leave, context_->calls->ShortlyBefore(deadline));
-  if (!phase && (phase.error().code == Errc::kInvalidArgument || phase.error().code == Errc::kAlreadyExists))
-    co_return FailedTo("delete the replica", phase.error());
   if (!phase) {
+    if (phase.error().code == Errc::kInvalidArgument || phase.error().code == Errc::kAlreadyExists)
+      co_return FailedTo("delete the replica", phase.error());
     co_return Fail(phase.error().code, fmt::format("Cannot delete the replica: {}; if that site is lost, run dynamoctl "
                                                    "site remove {}",
                                                    phase.error().message, site));

@@ -1,5 +1,6 @@
 #include "node/service/global/replica_keeper.h"
 
+#include "common/base/check.h"
 #include "node/core/table/replication.h"
 #include "node/env/async/task_group.h"
 #include "node/service/global/survey.h"
@@ -32,9 +33,10 @@ Status EndPhase(const ReplicaTerms& surveyed, Definition* definition) {
   if (surveyed.phase == ReplicaPhase::kJoining) {
     SetPhase(replication.self, ReplicaPhase::kActive, &replication);
     definition->state = State::kActive;
-  } else if (definition->schema.replica->revision == surveyed.revision) {
-    definition->state = State::kDeleting;
+    return {};
   }
+  DYNAMO_CHECK(surveyed.phase == ReplicaPhase::kLeaving);  // Rule G16.
+  if (definition->schema.replica->revision == surveyed.revision) definition->state = State::kDeleting;
   return {};
 }
 
@@ -120,7 +122,8 @@ Async<Status> ReplicaKeeper::GreetSite(std::string site) {
   }
   if (asked.empty() || shard_->sites().HasRemoved(kTablesType, site)) co_return Status{};
   const auto answers = co_await context_->Ask(site, greet, shard_->Now() + shard_->config->site_timeout / 4);
-  if (!answers || answers->size() != asked.size()) co_return Fail(answers ? MalformedRecord() : answers.error());
+  if (!answers) co_return Fail(answers.error());
+  if (answers->size() != asked.size()) co_return Fail(MalformedRecord());
   Status all;
   for (size_t i = 0; i < asked.size(); ++i) {
     if (Status done = co_await OnGreeted(asked[i].first, asked[i].second, (*answers)[i]); !done) all = std::move(done);
@@ -174,7 +177,8 @@ Async<Status> ReplicaKeeper::EndPhases(std::vector<TablePtr> tables) {
   for (size_t i = 0; i < tables.size(); ++i) {
     const ReplicaTerms& terms = *tables[i]->schema().replica;
     const bool joins = terms.phase == ReplicaPhase::kJoining;
-    if (joins ? !progress[i].seeded : !HasLeft(*tables[i]->definition.replication, progress[i], heard_)) continue;
+    const bool waits = joins ? !progress[i].seeded : !HasLeft(*tables[i]->definition.replication, progress[i], heard_);
+    if (waits) continue;
     if (joins) co_await context_->catalog->RaiseClock();
     if (Status ended = co_await Apply(tables[i], std::bind_front(EndPhase, terms)); !ended) co_return ended;
   }

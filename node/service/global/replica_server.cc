@@ -120,11 +120,12 @@ Async<Result<Greet::Reply>> ReplicaServer::Answer(std::string /*site*/, Greet gr
 Async<Result<Shared>> ReplicaServer::Answer(std::string site, Tell tell) {
   const Result<TablePtr> table = co_await TableOf(tell.route);
   if (!table) co_return Fail(table.error());
-  Status valid = CheckShared(tell.shared, (*table)->schema().key);
-  if (valid && !IsAt(tell.shared, tell.route.from, site)) valid = UnknownReplica();
-  if (valid && tell.kind == Tell::Kind::kCheck) valid = context_->CheckTrusts(tell.site);
-  if (!valid) co_return Fail(std::move(valid.error()));
-  if (tell.kind == Tell::Kind::kCheck) co_return (*table)->definition.replication->shared;
+  if (Status valid = CheckShared(tell.shared, (*table)->schema().key); !valid) co_return Fail(std::move(valid.error()));
+  if (!IsAt(tell.shared, tell.route.from, site)) co_return UnknownReplica();
+  if (tell.kind == Tell::Kind::kCheck) {
+    if (Status trusts = context_->CheckTrusts(tell.site); !trusts) co_return Fail(std::move(trusts.error()));
+    co_return (*table)->definition.replication->shared;
+  }
 
   Shared merged;
   // A removed site may go on, and remove the others in its turn.
@@ -174,7 +175,6 @@ Async<Result<ListedReplica>> ReplicaServer::Answer(std::string site, Invite invi
     co_return Fail(Errc::kInvalidArgument, "the table has an SSESpecification, and that site lacks volumes-encrypted");
 
   const Result<TablePtr> there = co_await LoadUnlessDropped(wanted->name, deadline);
-  if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
   if (there) {
     const Definition& earlier = (*there)->definition;
     // The answer to an earlier request was lost.
@@ -189,6 +189,7 @@ Async<Result<ListedReplica>> ReplicaServer::Answer(std::string site, Invite invi
                         ? ", which is or was a replica of this one: wait until that table is gone, or delete it there"
                         : ""));
   }
+  if (there.error().code != Errc::kNotFound) co_return Fail(there.error());
   const Result<Definition> created = co_await context_->tables->Create(*wanted, deadline);
   context_->RefreshSoon();
   co_return created.map([](const Definition& table) { return table.replication->shared.replicas.back(); });
@@ -221,11 +222,12 @@ Async<Result<bool>> ReplicaServer::Answer(std::string site, Remind remind) {
     co_return Fail(MalformedRecord());
   const TimePoint deadline = context_->calls->NewDeadline();
   const Result<TablePtr> table = co_await context_->catalog->Load(remind.table, deadline);
-  if (!table && table.error().code != Errc::kNotFound) co_return Fail(table.error());
-  if (!table || (*table)->definition.state != State::kActive ||
-      (*table)->schema().seed_of_keys() != remind.seed_of_keys)
-    co_return false;
+  if (!table) {
+    if (table.error().code == Errc::kNotFound) co_return false;
+    co_return Fail(table.error());
+  }
   const Definition& own = (*table)->definition;
+  if (own.state != State::kActive || (*table)->schema().seed_of_keys() != remind.seed_of_keys) co_return false;
   if (own.replication && own.replication->self == route.to) co_return true;
   // The caller has become active only after the older replicas have listed it.
   if (own.highest_rank >= std::max(remind.shared.Find(route.to)->rank, remind.shared.Find(route.from)->rank))
