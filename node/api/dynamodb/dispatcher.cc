@@ -96,9 +96,9 @@ const Dispatcher::Operation* Dispatcher::Find(std::string_view target) {
   static constexpr Operation kOfKms{"DescribeKey", {}, DescribeKey, kThisSite, kReads};
   static constexpr Operation kOperations[] = {
       {"GetItem", shapes::kGetItem, GetItem, kItems, kReads},
-      {"PutItem", shapes::kPutItem, ChangeItem, kItems, kWritesItems},
-      {"UpdateItem", shapes::kUpdateItem, ChangeItem, kItems, kWritesItems},
-      {"DeleteItem", shapes::kDeleteItem, ChangeItem, kItems, kWritesItems},
+      {"PutItem", shapes::kPutItem, PutItem, kItems, kWritesItems},
+      {"UpdateItem", shapes::kUpdateItem, UpdateItem, kItems, kWritesItems},
+      {"DeleteItem", shapes::kDeleteItem, DeleteItem, kItems, kWritesItems},
       {"Query", shapes::kQuery, ReadItems, kItems, kReads},
       {"Scan", shapes::kScan, ReadItems, kItems, kReads},
       {"BatchGetItem", shapes::kBatchGetItem, BatchGetItem, kItems, kReads},

@@ -15,11 +15,14 @@ using Answer = Result<std::string>;
 inline constexpr size_t kSmallItemBytes = 16u << 10;
 inline constexpr size_t kBatchAnswerBytesMax = 16u << 20;
 
-// item_operations.cc. The first serves PutItem, UpdateItem and DeleteItem.
-Async<Answer> ChangeItem(Request* request);
+// item_operations.cc
+Async<Answer> PutItem(Request* request);
+Async<Answer> UpdateItem(Request* request);
+Async<Answer> DeleteItem(Request* request);
 Async<Answer> GetItem(Request* request);
-// `action`: the operation, or the member of a transaction. `known`: the members of its shape.
-Result<table::WriteItem> ReadWrite(std::string_view action, Parameter given, std::span<const ShapeMember> known);
+// `known`: the members of the shape of `given`. A write in a transaction has no `return_values`.
+Result<table::WriteItem> ReadWrite(table::WriteItem::Kind kind, Parameter given, std::span<const ShapeMember> known,
+                                   Parameter return_values = Parameter());
 inline bool ReturnsOnFailure(Parameter write) {
   return write["ReturnValuesOnConditionCheckFailure"].text() == "ALL_OLD";
 }

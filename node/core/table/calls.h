@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/core/table/fence.h"
@@ -49,6 +50,17 @@ enum class Verb : uint8_t {
 constexpr bool IsFenced(Verb verb) {
   return verb <= Verb::kSweep || verb == Verb::kGetVersion || verb == Verb::kWriteTogether ||
          verb == Verb::kReadTogether || verb >= Verb::kAdopt;
+}
+
+// `arguments`: encoded by this node, and so not empty.
+inline Verb VerbOf(std::string_view arguments) { return static_cast<Verb>(arguments.front()); }
+
+// The encoded arguments of a fenced verb, as its procedure reads them.
+inline Bytes WithFence(std::string_view arguments, std::string_view revision_and_schema) {
+  Bytes fenced;
+  fenced.reserve(arguments.size() + revision_and_schema.size());
+  fenced.append(arguments.substr(0, sizeof(Verb))).append(revision_and_schema).append(arguments.substr(sizeof(Verb)));
+  return fenced;
 }
 
 // Such a call waits while the owners' compactions are behind. What follows an acknowledged write does not.

@@ -14,16 +14,13 @@ using Returns = table::WriteItem::Returns;
 
 }  // namespace
 
-Result<table::WriteItem> ReadWrite(std::string_view action, Parameter given, std::span<const ShapeMember> known) {
+Result<table::WriteItem> ReadWrite(WriteKind kind, Parameter given, std::span<const ShapeMember> known,
+                                   Parameter return_values) {
   constexpr std::string_view kReturns[] = {"NONE", "ALL_OLD", "UPDATED_OLD", "ALL_NEW", "UPDATED_NEW"};
-  const WriteKind kind = action.starts_with("Put")      ? WriteKind::kPut
-                         : action.starts_with("Update") ? WriteKind::kUpdate
-                         : action.starts_with("Delete") ? WriteKind::kDelete
-                                                        : WriteKind::kCheck;
   Result<table::Item> item = ReadItem(given[kind == WriteKind::kPut ? "Item" : "Key"]);
   if (!item) return Fail(std::move(item.error()));
-  const Parameter asked = action.ends_with("Item") ? given["ReturnValues"] : Parameter();
-  const auto returns = static_cast<Returns>(asked ? std::ranges::find(kReturns, asked.text()) - kReturns : 0);
+  const auto returns =
+      static_cast<Returns>(return_values ? std::ranges::find(kReturns, return_values.text()) - kReturns : 0);
   if (kind != WriteKind::kUpdate && returns > Returns::kAllOld)
     return Invalid("ReturnValues can only be ALL_OLD or NONE");
   Result<Expressions> expressions = ReadExpressions(given, known);
@@ -60,9 +57,11 @@ Result<table::Written> Succeeded(Result<table::Written> written, bool inserts) {
 }
 
 Async<Result<table::Written>> WriteAlone(Request* request, table::TableWrite write) {
-  Status ready = CheckWrite(*request, *write.table, write.write);
-  if (ready && write.write.may_return()) ready = co_await request->AwaitMemory(table::kItemSizeMax);
-  if (!ready) co_return Fail(std::move(ready.error()));
+  if (Status valid = CheckWrite(*request, *write.table, write.write); !valid) co_return Fail(std::move(valid.error()));
+  if (write.write.may_return()) {
+    if (Status room = co_await request->AwaitMemory(table::kItemSizeMax); !room)
+      co_return Fail(std::move(room.error()));
+  }
   Result<table::Written> written =
       co_await request->tables->Write(std::move(write.table), std::move(write.write), request->deadline);
   if (!written || written->attributes.size() <= kSmallItemBytes) co_return written;
@@ -90,10 +89,12 @@ Async<Result<table::Got>> GetAlone(Request* request, table::TableGet get) {
   co_return room ? std::move(got) : Fail(std::move(room.error()));
 }
 
-Async<Answer> ChangeItem(Request* request) {
-  Result<table::WriteItem> write = ReadWrite(request->operation, request->body, request->members);
+namespace {
+
+Async<Answer> ChangeItem(Request* request, WriteKind kind) {
+  Result<table::WriteItem> write = ReadWrite(kind, request->body, request->members, (*request)["ReturnValues"]);
   if (!write) co_return Detected(std::move(write.error()));
-  const Permission needed = PermissionToWrite(write->kind == WriteKind::kDelete);
+  const Permission needed = PermissionToWrite(kind == WriteKind::kDelete);
   const Result<table::TablePtr> table = co_await request->Open(needed, request->table_as_given());
   if (!table) co_return Fail(table.error());
 
@@ -109,6 +110,12 @@ Async<Answer> ChangeItem(Request* request) {
   capacity.Report(*request, (*request)["TableName"].text(), &out);
   co_return std::move(out += '}');
 }
+
+}  // namespace
+
+Async<Answer> PutItem(Request* request) { return ChangeItem(request, WriteKind::kPut); }
+Async<Answer> UpdateItem(Request* request) { return ChangeItem(request, WriteKind::kUpdate); }
+Async<Answer> DeleteItem(Request* request) { return ChangeItem(request, WriteKind::kDelete); }
 
 Async<Answer> GetItem(Request* request) {
   Result<table::Item> key = ReadItem((*request)["Key"]);

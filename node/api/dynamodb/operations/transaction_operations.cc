@@ -176,6 +176,10 @@ Async<Answer> GetTogether(Request* request, std::vector<table::TableGet> gets, S
 }
 
 Async<Answer> TransactWriteItems(Request* request) {
+  using Kind = table::WriteItem::Kind;
+  // In the order of the shape's members.
+  static constexpr Kind kKinds[] = {Kind::kCheck, Kind::kPut, Kind::kDelete, Kind::kUpdate};
+  static_assert(std::size(kKinds) == std::size(shapes::kOfTransactWrite));
   std::vector<table::TableWrite> writes;
   for (const Parameter entry : (*request)["TransactItems"].elements()) {
     const auto is_given = [entry](const ShapeMember& action) { return static_cast<bool>(entry[action.name]); };
@@ -184,15 +188,16 @@ Async<Answer> TransactWriteItems(Request* request) {
       co_return Invalid("Invalid Request: TransactWriteRequest should contain Delete or Put or Update request");
     if (actions > 1) co_return Invalid("TransactItems can only contain one of Check, Put, Update or Delete");
     const ShapeMember& action = *std::ranges::find_if(shapes::kOfTransactWrite, is_given);
-    Result<table::WriteItem> write = ReadWrite(action.name, entry[action.name], action.shape->members);
+    const Kind kind = kKinds[&action - shapes::kOfTransactWrite];
+    Result<table::WriteItem> write = ReadWrite(kind, entry[action.name], action.shape->members);
     if (!write) co_return Fail(std::move(write.error()));
     for (const table::Expression* expression : {&write->condition, &write->update}) {
       if (Status held = request->HoldExpression(*expression); !held) co_return Fail(std::move(held.error()));
     }
     const std::string_view given = entry[action.name]["TableName"].text();
-    const bool only_checks = write->kind == table::WriteItem::Kind::kCheck;
-    const Permission needed = only_checks ? request->PermissionToCheck(TableNameIn(given))
-                                          : PermissionToWrite(write->kind == table::WriteItem::Kind::kDelete);
+    const bool only_checks = kind == Kind::kCheck;
+    const Permission needed =
+        only_checks ? request->PermissionToCheck(TableNameIn(given)) : PermissionToWrite(kind == Kind::kDelete);
     const auto table = co_await request->Open(needed, std::string(given));
     if (!table) co_return Fail(table.error());
     writes.push_back({*table, *std::move(write)});

@@ -16,11 +16,11 @@ void AddKeysOfReplica(const Table& table, const consistent::Call& call, std::vec
   }
 }
 
-// The revision and the schema follow the verb.
-Bytes FencedArguments(const Table& table, const Bytes& arguments) {
-  Bytes fenced;
-  fenced.reserve(arguments.size() + table.revision_and_schema.size());
-  fenced.append(arguments, 0, 1).append(table.revision_and_schema).append(arguments, 1);
+consistent::Call FencedCall(const consistent::Call& call, const Table& table) {
+  consistent::Call fenced = call;
+  fenced.keys.insert(fenced.keys.begin(), table.layout.Fence(call.group.partition));
+  if (table.schema().replica && NeedsReplica(VerbOf(call.arguments))) AddKeysOfReplica(table, call, &fenced.keys);
+  fenced.arguments = WithFence(call.arguments, table.revision_and_schema);
   return fenced;
 }
 
@@ -224,7 +224,6 @@ Async<Result<TablePtr>> Catalog::NewerThan(TablePtr outdated, TimePoint deadline
 
 Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Call* call, uint64_t index_id) {
   const uint64_t id = table->schema().id;
-  const Bytes& arguments = call->arguments;
   peer::GroupCall::Mode mode = call->mode;
   for (const TimePoint deadline = std::min(call->deadline, calls_->NewDeadline());;) {
     const Index* const index = table->schema().IndexWithId(index_id);
@@ -232,8 +231,8 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     if (table->schema().id != id || table->definition.state == State::kDeleting || lacks_index)
       co_return Fail(NoSuchTable());
     shard_->env.scope->trace().tenant = TenantOf(kTablesType, table->definition.name);
-    if (shard_->HasDebts() && BeginsWrites(static_cast<Verb>(arguments.front()))) {
-      const size_t bytes = call->range ? call->range->bytes_max : arguments.size();
+    if (shard_->HasDebts() && BeginsWrites(VerbOf(call->arguments))) {
+      const size_t bytes = call->range ? call->range->bytes_max : call->arguments.size();
       Status turn =
           co_await shard_->AwaitCompactions(call->group.partition, shard_->NOf({kTablesType, {}, {}}), bytes, deadline);
       if (!turn) co_return Fail(std::move(turn.error()));
@@ -244,16 +243,9 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     if (const size_t bytes = kCopies * table->revision_and_schema.size(); bytes > ValueRoom::kUncountedBytes)
       room = co_await shard_->memory.answers.Await(std::min(bytes, ValueRoom::kSmallBytes), deadline);
     if (!room) co_return Fail(std::move(room.error()));
-    consistent::Call attempt{call->group, {}, call->procedure, {}, mode, call->returns_values, call->range};
+    consistent::Call attempt = FencedCall(*call, *table);
+    attempt.mode = mode;
     attempt.deadline = mode == peer::GroupCall::LEADER_READ ? calls_->ShortlyBefore(deadline) : deadline;
-    attempt.is_part = call->is_part;
-    attempt.has_short_reply = call->has_short_reply;
-    attempt.keys.reserve(1 + call->keys.size());
-    attempt.keys.push_back(table->layout.Fence(call->group.partition));
-    attempt.keys.insert(attempt.keys.end(), call->keys.begin(), call->keys.end());
-    if (table->schema().replica && NeedsReplica(static_cast<Verb>(arguments.front())))
-      AddKeysOfReplica(*table, *call, &attempt.keys);
-    attempt.arguments = FencedArguments(*table, arguments);
     consistent::Reply reply = co_await calls_->Run(std::move(attempt));
     if (reply) co_return reply;
     const Errc code = reply.error().code;
@@ -272,7 +264,7 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
 }
 
 Async<consistent::WideReplies> Catalog::ReadWideFenced(TablePtr table, consistent::WideRead read) {
-  read.arguments = FencedArguments(*table, read.arguments);
+  read.arguments = WithFence(read.arguments, table->revision_and_schema);
   // A leader may copy the arguments for each part, and only a call waits for room.
   if (read.arguments.size() > ValueRoom::kUncountedBytes) co_return consistent::WideReplies(read.parts.size());
   shard_->env.scope->trace().tenant = TenantOf(kTablesType, table->definition.name);
