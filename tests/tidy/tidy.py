@@ -13,6 +13,7 @@ from pathlib import Path
 
 import awaits
 import banned
+import conditions
 import definitions
 import dropped
 import hygiene
@@ -23,7 +24,7 @@ import reach
 import seam
 from tree import Tree, Violation
 
-RULES = (layers, seam, banned, awaits, definitions, overloads, dropped, reach, pages, hygiene)
+RULES = (layers, seam, banned, awaits, conditions, definitions, overloads, dropped, reach, pages, hygiene)
 
 
 def violations_of(tree: Tree) -> list[Violation]:

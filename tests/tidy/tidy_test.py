@@ -121,6 +121,23 @@ class Awaits(TidyTest):
         self.assert_clean({"node/core/ring.cc": "int f() { x = co_await (*g)(a ? b : c); }\n"})
 
 
+class Conditions(TidyTest):
+    PATH = "node/service/global/a.cc"
+
+    def test_finds_neighbours_with_the_same_or_the_opposite_condition(self):
+        for first, second in (("a", "a"), ("f(a)", "!f(a)"), ("a == b", "a != b"), ("a < b", "a >= b"), ("a && b", "a && b")):
+            with self.subTest(second):
+                self.assert_one(f"{self.PATH}:2: condition", {self.PATH: f"if ({first}) F();\nif ({second}) G();\n"})
+
+    def test_finds_a_failure_that_is_carried_along(self):
+        self.assert_one(f"{self.PATH}:1: condition", {self.PATH: "if (ok) ok = F();\n"})
+
+    def test_accepts_different_conditions(self):
+        for first, second in (("a", "b"), ('a == "x"', 'a == "y"'), ("a && b", "!a && b"), ("a < b", "a > b")):
+            with self.subTest(second):
+                self.assert_clean({self.PATH: f"if ({first}) F();\nif ({second}) G();\n"})
+
+
 class Banned(TidyTest):
     def assert_banned(self, statement: str):
         self.assert_one("node/core/ring.cc:1: banned call", {"node/core/ring.cc": f"int f() {{ {statement}; }}\n"})

@@ -58,13 +58,16 @@ class ExpressionReader {
           fmt::join(legacy, ", "), fmt::join(modern, ", "));
     }
     const bool takes_values = modern.size() > (Given("ProjectionExpression") ? 1 : 0);
-    Status read = ReadPlaceholders("ExpressionAttributeNames", '#', !modern.empty());
-    if (read) read = ReadPlaceholders("ExpressionAttributeValues", ':', takes_values);
-    if (read) read = ReadLegacy();
-    if (read && !modern.empty()) read = Parse();
-    if (read) read = CheckUsed("ExpressionAttributeNames", '#');
-    if (read) read = CheckUsed("ExpressionAttributeValues", ':');
-    if (!read) return Fail(std::move(read.error()));
+    if (Status read = ReadPlaceholders("ExpressionAttributeNames", '#', !modern.empty()); !read)
+      return Fail(std::move(read.error()));
+    if (Status read = ReadPlaceholders("ExpressionAttributeValues", ':', takes_values); !read)
+      return Fail(std::move(read.error()));
+    if (Status read = ReadLegacy(); !read) return Fail(std::move(read.error()));
+    if (!modern.empty()) {
+      if (Status parsed = Parse(); !parsed) return Fail(std::move(parsed.error()));
+    }
+    if (Status used = CheckUsed("ExpressionAttributeNames", '#'); !used) return Fail(std::move(used.error()));
+    if (Status used = CheckUsed("ExpressionAttributeValues", ':'); !used) return Fail(std::move(used.error()));
     return std::move(expressions_);
   }
 

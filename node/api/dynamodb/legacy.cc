@@ -142,9 +142,8 @@ Result<table::Expression> LegacyUpdate(Parameter updates) {
   table::Expression out;
   out.is_legacy = true;
   for (const json::key_value_pair& each : updates.members()) {
-    Status added = AddAttribute(each.key(), &out);
-    if (added) added = AddAction(each.value(), &out);
-    if (!added) return Fail(std::move(added.error()));
+    if (Status added = AddAttribute(each.key(), &out); !added) return Fail(std::move(added.error()));
+    if (Status added = AddAction(each.value(), &out); !added) return Fail(std::move(added.error()));
   }
   return out;
 }

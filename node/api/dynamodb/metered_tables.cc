@@ -124,12 +124,14 @@ Async<> MeteredTables::BeginTogether(std::vector<Call>* calls, TimePoint deadlin
 }
 
 Async<Result<table::Written>> MeteredTables::Write(table::TablePtr table, table::WriteItem write, TimePoint deadline) {
-  Status admitted = throughput_->AdmitWrite(*table);
+  const Status has_capacity = throughput_->AdmitWrite(*table);
   Call call = BeginWrite(table, write, /*factor=*/1);
-  if (admitted) admitted = audit_->AdmitWrite(call.audit_fields);
-  if (admitted && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
+  const Status admitted = has_capacity.and_then([&] { return audit_->AdmitWrite(call.audit_fields); });
   Result<table::Written> written = admitted.map([] { return table::Written(); });
-  if (admitted) written = co_await tables_->Write(std::move(table), std::move(write), deadline);
+  if (admitted) {
+    if (call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
+    written = co_await tables_->Write(std::move(table), std::move(write), deadline);
+  }
   audit_->Add(call.audit_fields, AuditOutcomeOf(written));
   EndWrite(call, written, /*factor=*/1);
   co_return written;
@@ -137,10 +139,15 @@ Async<Result<table::Written>> MeteredTables::Write(table::TablePtr table, table:
 
 Async<Result<table::Got>> MeteredTables::Get(table::TablePtr table, table::Item key, table::GetItem get,
                                              bool consistent, TimePoint deadline) {
-  Result<table::Got> got = throughput_->AdmitRead(*table, nullptr).map([] { return table::Got(); });
+  const Status admitted = throughput_->AdmitRead(*table, nullptr);
   Call call = BeginGet(table, key, CapacityOfRead(1, consistent));
-  if (got && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
-  if (got) got = co_await tables_->Get(std::move(table), std::move(key), std::move(get), consistent, deadline);
+  if (!admitted) {
+    Fail(call, admitted.error());
+    co_return dynamo::Fail(admitted.error());
+  }
+  if (call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
+  Result<table::Got> got =
+      co_await tables_->Get(std::move(table), std::move(key), std::move(get), consistent, deadline);
   EndGet(call, got, consistent);
   co_return got;
 }
@@ -168,7 +175,8 @@ Async<std::vector<Result<table::Got>>> MeteredTables::GetEach(table::TablePtr ta
   }
   auto next = read.begin();
   for (size_t i = 0; i < items.size(); ++i) {
-    if (items[i]) items[i] = std::move(*next++);
+    const bool was_admitted = items[i].has_value();
+    if (was_admitted) items[i] = std::move(*next++);
     EndGet(calls[i], items[i], consistent);
   }
   co_return items;
@@ -178,43 +186,50 @@ Async<Result<table::ItemPage>> MeteredTables::Read(table::TablePtr table, table:
                                                    TimePoint deadline) {
   const table::Index* const index = table->schema().IndexWithId(request.select.index_id);
   const bool consistent = request.consistent;
-  Result<table::ItemPage> page;
-  if (!page_) page = throughput_->AdmitRead(*table, index).map([] { return table::ItemPage(); });
-  if (page && !page_) page_ = {request.range.begin, request.range.end};
-  if (page && page_->first_begin == request.range.begin && page_->first_end == request.range.end)
+  Status admitted;
+  if (!page_) {
+    admitted = throughput_->AdmitRead(*table, index);
+    if (admitted) page_ = {request.range.begin, request.range.end};
+  } else if (page_->first_begin == request.range.begin && page_->first_end == request.range.end) {
     page_->size = page_->item_units = 0;
+  }
   Call call =
       BeginRead(table, index, PartitionKeyOf(request.range, index != nullptr ? index->key : table->schema().key),
                 CapacityOfRead(1, consistent));
   call.audit_fields = audit_->FieldsOfPage(table->definition.name, index, call.counted.target.key.value_or(""));
-  if (page && call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
-  if (page) page = co_await tables_->Read(std::move(table), std::move(request), deadline);
-  if (page) {
-    page_->size += page->selected.size;
-    page_->item_units += page->item_units;
-    const double all =
-        std::max(page_->paid_units, CapacityOfRead(table::ReadUnits(page_->size) + page_->item_units, consistent));
-    End(call, Outcome::kAnswered, page->selected.size + page->item_size, all - std::exchange(page_->paid_units, all));
-  } else {
-    Fail(call, page.error());
+  if (!admitted) {
+    Fail(call, admitted.error());
+    co_return dynamo::Fail(admitted.error());
   }
+  if (call.counted.is_large) co_await account_.AwaitTurn(&call.counted, deadline);
+  Result<table::ItemPage> page = co_await tables_->Read(std::move(table), std::move(request), deadline);
+  if (!page) {
+    Fail(call, page.error());
+    co_return page;
+  }
+  page_->size += page->selected.size;
+  page_->item_units += page->item_units;
+  const double all =
+      std::max(page_->paid_units, CapacityOfRead(table::ReadUnits(page_->size) + page_->item_units, consistent));
+  const double unpaid = all - page_->paid_units;
+  page_->paid_units = all;
+  End(call, Outcome::kAnswered, page->selected.size + page->item_size, unpaid);
   co_return page;
 }
 
 Async<Result<table::Transacted>> MeteredTables::Transact(std::vector<table::TableWrite> writes, Bytes token,
                                                          TimePoint deadline) {
-  Result<table::Transacted> done;
-  for (const table::TableWrite& each : writes) {
-    if (done) done = throughput_->AdmitWrite(*each.table).map([] { return table::Transacted(); });
-  }
+  Status admitted;
+  for (size_t i = 0; admitted && i < writes.size(); ++i) admitted = throughput_->AdmitWrite(*writes[i].table);
   std::vector<Call> calls;
   calls.reserve(writes.size());
   for (const auto& [table, write] : writes) calls.push_back(BeginWrite(table, write, kUnitsInTransaction));
-  for (const Call& call : calls) {
-    if (done) done = audit_->AdmitWrite(call.audit_fields).map([] { return table::Transacted(); });
+  for (size_t i = 0; admitted && i < calls.size(); ++i) admitted = audit_->AdmitWrite(calls[i].audit_fields);
+  Result<table::Transacted> done = admitted.map([] { return table::Transacted(); });
+  if (admitted) {
+    co_await BeginTogether(&calls, deadline);
+    done = co_await tables_->Transact(std::move(writes), std::move(token), deadline);
   }
-  if (done) co_await BeginTogether(&calls, deadline);
-  if (done) done = co_await tables_->Transact(std::move(writes), std::move(token), deadline);
   for (size_t i = 0; i < calls.size(); ++i) {
     audit_->Add(calls[i].audit_fields, AuditOutcomeOf(done));
     if (!done) {
@@ -231,15 +246,16 @@ Async<Result<table::Transacted>> MeteredTables::Transact(std::vector<table::Tabl
 Async<Result<std::vector<std::optional<table::Got>>>> MeteredTables::GetTogether(std::vector<table::TableGet> gets,
                                                                                  size_t bytes_max, TimePoint deadline) {
   using Items = std::vector<std::optional<table::Got>>;
-  Result<Items> items;
-  for (const table::TableGet& get : gets) {
-    if (items) items = throughput_->AdmitRead(*get.table, nullptr).map([] { return Items(); });
-  }
+  Status admitted;
+  for (size_t i = 0; admitted && i < gets.size(); ++i) admitted = throughput_->AdmitRead(*gets[i].table, nullptr);
   std::vector<Call> calls;
   calls.reserve(gets.size());
   for (const table::TableGet& get : gets) calls.push_back(BeginGet(get.table, get.key, kUnitsInTransaction));
-  if (items) co_await BeginTogether(&calls, deadline);
-  if (items) items = co_await tables_->GetTogether(std::move(gets), bytes_max, deadline);
+  Result<Items> items = admitted.map([] { return Items(); });
+  if (admitted) {
+    co_await BeginTogether(&calls, deadline);
+    items = co_await tables_->GetTogether(std::move(gets), bytes_max, deadline);
+  }
   for (size_t i = 0; i < calls.size(); ++i) {
     if (!items) {
       Fail(calls[i], items.error());

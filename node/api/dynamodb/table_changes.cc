@@ -95,10 +95,14 @@ Status AddIndex(Parameter given, Parameter definitions, bool global, table::Sche
     if (same != index.key.end() && same->type != used.type)
       return InvalidValues("Attribute {} is already defined with the type {}", used.name, TypeName(used.type));
   }
-  Status valid = ReadProjection(given["Projection"], &index);
-  if (valid) valid = global ? ApplyIndexSettings(given, settings) : CheckLocalKey(schema->key, index);
+  if (Status valid = ReadProjection(given["Projection"], &index); !valid) return valid;
+  if (global) {
+    if (Status valid = ApplyIndexSettings(given, settings); !valid) return valid;
+  } else {
+    if (Status valid = CheckLocalKey(schema->key, index); !valid) return valid;
+  }
   schema->indexes.push_back(std::move(index));
-  return valid ? CheckIndexLimits(*schema) : valid;
+  return CheckIndexLimits(*schema);
 }
 
 Status AddIndexes(Parameter request, bool global, table::Schema* schema, json::value* settings) {
@@ -178,17 +182,20 @@ Status CheckReplicaUpdate(Parameter request, bool changes_table) {
 
 Result<table::Definition> NewDefinition(Parameter request, WallMicros now) {
   json::value settings = json::object();
-  Status valid = ApplySettings(request, /*creates=*/true, now, &settings);
-  if (!valid) return Fail(std::move(valid.error()));
+  if (Status valid = ApplySettings(request, /*creates=*/true, now, &settings); !valid)
+    return Fail(std::move(valid.error()));
   Result<table::KeySchema> key = ReadKeySchema(request["KeySchema"], request["AttributeDefinitions"], /*global=*/false);
   if (!key) return Fail(std::move(key.error()));
   table::Definition definition{std::string(TableNameIn(request["TableName"].text())), {0, *std::move(key)}};
-  valid = AddIndexes(request, /*global=*/false, &definition.schema, &settings);
-  if (valid) valid = AddIndexes(request, /*global=*/true, &definition.schema, &settings);
-  if (valid) valid = CheckAllUsed(request["AttributeDefinitions"], definition.schema);
-  if (valid) valid = AddTags(request["Tags"], &settings);
-  if (valid) valid = ChangeStream(request["StreamSpecification"], settings, now, &definition);
-  if (!valid) return Fail(std::move(valid.error()));
+  for (const bool global : {false, true}) {
+    if (Status valid = AddIndexes(request, global, &definition.schema, &settings); !valid)
+      return Fail(std::move(valid.error()));
+  }
+  if (Status valid = CheckAllUsed(request["AttributeDefinitions"], definition.schema); !valid)
+    return Fail(std::move(valid.error()));
+  if (Status valid = AddTags(request["Tags"], &settings); !valid) return Fail(std::move(valid.error()));
+  if (Status valid = ChangeStream(request["StreamSpecification"], settings, now, &definition); !valid)
+    return Fail(std::move(valid.error()));
   definition.settings = json::serialize(settings);
   return definition;
 }
@@ -227,12 +234,13 @@ Status CheckTableUpdate(Parameter request) {
 }
 
 Status UpdateDefinition(Parameter request, WallMicros now, table::Definition* definition, json::value* settings) {
-  Status valid = ApplySettings(request, /*creates=*/false, now, settings);
-  if (valid) valid = ChangeStream(request["StreamSpecification"], *settings, now, definition);
+  if (Status valid = ApplySettings(request, /*creates=*/false, now, settings); !valid) return valid;
+  if (Status valid = ChangeStream(request["StreamSpecification"], *settings, now, definition); !valid) return valid;
   for (const Parameter change : request["GlobalSecondaryIndexUpdates"].elements()) {
-    if (valid) valid = ChangeIndex(change, request["AttributeDefinitions"], &definition->schema, settings);
+    if (Status valid = ChangeIndex(change, request["AttributeDefinitions"], &definition->schema, settings); !valid)
+      return valid;
   }
-  return valid;
+  return {};
 }
 
 }  // namespace dynamo::dynamodb

@@ -99,8 +99,9 @@ Result<std::string> CanonicalHead(const HttpRequest& request, std::string_view s
   for (std::string_view rest = signed_headers; !rest.empty();) {
     const std::string_view name = TakePart(&rest, ';');
     // A long header that is named many times would make a huge text.
-    if (name <= std::exchange(last, name) || std::ranges::any_of(name, [](char c) { return c >= 'A' && c <= 'Z'; }))
+    if (name <= last || std::ranges::any_of(name, [](char c) { return c >= 'A' && c <= 'Z'; }))
       return Refuse("IncompleteSignatureException", "SignedHeaders must be sorted, and in lower case");
+    last = name;
     needed += name == "host" || name == "x-amz-date" || name == "x-amz-target";
     AppendCanonicalHeader(request, name, &canonical);
   }

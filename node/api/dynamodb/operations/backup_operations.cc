@@ -251,9 +251,9 @@ Async<Answer> RestoreTableToPointInTime(Request* request) {
   if (!name) co_return Fail(name.error());
   if (static_cast<bool>((*request)["RestoreDateTime"]) == (*request)["UseLatestRestorableTime"].flag())
     co_return InvalidValues("Exactly one of RestoreDateTime and UseLatestRestorableTime must be specified");
-  Status may = request->Authorize(Permission::kReadItems, *name);
-  if (may) may = CheckTarget(*request);
-  if (!may) co_return Fail(std::move(may.error()));
+  if (Status allowed = request->Authorize(Permission::kReadItems, *name); !allowed)
+    co_return Fail(std::move(allowed.error()));
+  if (Status valid = CheckTarget(*request); !valid) co_return Fail(std::move(valid.error()));
   const Result<table::TablePtr> table = co_await request->tables->Load(*name, request->deadline);
   if (table ? (*table)->definition.state == table::State::kDeleting : table.error().code == Errc::kNotFound)
     co_return TableNotFound(*name, "; to restore a deleted table, use dynamoctl backup restore --at");

@@ -34,10 +34,12 @@ Result<Statement> ReadStatement(Parameter given) {
 }
 
 Status HoldStatement(Request* request, const Statement& statement) {
-  Status held = request->HoldExpression(statement.where);
-  if (held) held = request->HoldExpression(statement.update);
-  for (const auto& [name, path] : statement.columns) held = held ? request->HoldPaths({&path, 1}) : held;
-  return held;
+  if (Status held = request->HoldExpression(statement.where); !held) return held;
+  if (Status held = request->HoldExpression(statement.update); !held) return held;
+  for (const auto& [name, path] : statement.columns) {
+    if (Status held = request->HoldPaths({&path, 1}); !held) return held;
+  }
+  return {};
 }
 
 // To read or to plan it may take milliseconds.

@@ -75,10 +75,11 @@ Result<table::Definition> RestoredDefinition(Parameter request, const table::Def
       target.schema.indexes.push_back({0, index.name, index.global, index.key, index.projects_all, index.included});
   }
   json::value settings = SettingsOf(source);
-  Status valid = OverrideSettings(request, now, &settings);
-  if (valid) valid = OverrideIndexes(request, /*global=*/false, &target.schema, &settings);
-  if (valid) valid = OverrideIndexes(request, /*global=*/true, &target.schema, &settings);
-  if (!valid) return Fail(std::move(valid.error()));
+  if (Status valid = OverrideSettings(request, now, &settings); !valid) return Fail(std::move(valid.error()));
+  for (const bool global : {false, true}) {
+    if (Status valid = OverrideIndexes(request, global, &target.schema, &settings); !valid)
+      return Fail(std::move(valid.error()));
+  }
   for (const char* name : {"Tags", "DeletionProtectionEnabled", "LastUpdateToPayPerRequestDateTime"})
     settings.get_object().erase(name);
   DisableRecovery(&settings);
