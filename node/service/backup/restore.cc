@@ -219,12 +219,9 @@ Async<Status> Restore::RunFrom(const BackupNode* node, BackupProgressPtr progres
   run.set_same_cluster(manifest->cluster() == ToBytes(shard_->topology().cluster.value));
   run.set_dry_run(job.dry_run);
   if (Status begun = co_await BeginAtAllSites(&*manifest, progress, &run); !begun) co_return begun;
-  peer::RestoreHold hold;
-  hold.set_run(run.id());
-  hold.set_stamp(run.stamp());
-  hold.set_wall_us(run.wall_us());
+  LeaseRequest request{run.id(), LeaseRequest::Acquire(), run.stamp(), run.wall_us()};
   const auto over = std::make_shared<bool>(false);
-  shard_->env.scope->Spawn(KeepHolding(this, hold, progress, over));
+  shard_->env.scope->Spawn(KeepHolding(this, request, progress, over));
 
   const auto trees = std::make_shared<Trees>(TreesOf(job, *manifest, run), progress, run, shard_->Now());
   std::ranges::move(ChangesOf(manifest->cut(), run), std::back_inserter(trees->left));
@@ -243,9 +240,10 @@ Async<Status> Restore::RunFrom(const BackupNode* node, BackupProgressPtr progres
     co_await ActivateRestoredTables(shard_, server_->tables(), progress, &run, std::move(streams),
                                     !trees->lacks_items && HasAllItems(*manifest));
   *over = true;
-  hold.set_end(true);
-  if (CheckCancelled(*progress)) *hold.mutable_result() = RestoreResultOf(*progress);
-  static_cast<void>(co_await HoldAll(hold));
+  LeaseRequest::Release release;
+  if (CheckCancelled(*progress)) release.result = RestoreResultOf(*progress);
+  request.kind = std::move(release);
+  static_cast<void>(co_await HoldAll(request));
   shard_->env.log.Info("restore_ended backup={} operation={} restored={} kept={} younger={} gaps={}", job.backup, id,
                        progress->objects, progress->kept, progress->younger, progress->gaps.size());
   co_return CheckCancelled(*progress);
@@ -270,7 +268,8 @@ Async<Result<peer::BackupManifest>> Restore::ReadManifest(BackupJob job, std::op
   if (!job.type.empty() && !has_type) {
     co_return Fail(Errc::kNotFound, fmt::format("backup {} has no bucket type {}", job.backup, job.type));
   }
-  if (Status extended = place ? co_await ExtendCut(shard_, *place, &*read) : Status{}; !extended)
+  if (!place) co_return read;
+  if (Status extended = co_await ExtendCut(shard_, *place, &*read); !extended)
     co_return Fail(std::move(extended.error()));
   co_return read;
 }
@@ -349,7 +348,8 @@ std::vector<NodeId> Restore::MembersUp() const {
   return up;
 }
 
-Async<Restore::Held> Restore::HoldAll(peer::RestoreHold hold) {
+Async<Restore::Held> Restore::HoldAll(LeaseRequest request) {
+  const peer::RestoreHold hold = EncodeLeaseRequest(request);
   std::vector<Async<Result<peer::RestoreHeld>>> calls;
   for (const NodeId member : shard_->topology().MemberIds()) {
     const TimePoint deadline = shard_->IsUp(member) ? shard_->Now() + kHoldTimeout : shard_->ReplicaDeadline();
@@ -359,7 +359,7 @@ Async<Restore::Held> Restore::HoldAll(peer::RestoreHold hold) {
   Held held;
   held.wall_us = shard_->env.clock->WallNow();
   auto answers = co_await AwaitAll(shard_->env.scope, std::move(calls));
-  const auto of_sites = co_await sites_.Hold(hold);
+  const auto of_sites = co_await sites_.Hold(request);
   answers.insert(answers.end(), of_sites.begin(), of_sites.end());
   for (const Result<peer::RestoreHeld>& answer : answers) {
     if (!answer) {
@@ -382,26 +382,22 @@ Async<Restore::Held> Restore::HoldAll(peer::RestoreHold hold) {
 }
 
 Async<Restore::Held> Restore::Recall(uint64_t run) {
-  peer::RestoreHold hold;
-  hold.set_run(run);
-  Held held = co_await HoldAll(hold);
+  const LeaseRequest query{run, LeaseRequest::Query()}, release{run, LeaseRequest::Release()};
+  Held held = co_await HoldAll(query);
   // A member that has not answered keeps its memory for a later attempt.
-  hold.set_end(true);
-  if (held.result || (!held.begun && held.all)) static_cast<void>(co_await HoldAll(hold));
+  if (held.result || (!held.begun && held.all)) static_cast<void>(co_await HoldAll(release));
   co_return held;
 }
 
 Async<> Restore::Begin(peer::RestoreRun* run) {
-  peer::RestoreHold hold;
-  hold.set_run(run->id());
   const auto apart = static_cast<uint64_t>(shard_->config->membership.clock_ahead_max.count());
-  const Held before = co_await HoldAll(hold);
+  const LeaseRequest query{run->id(), LeaseRequest::Query()};
+  const Held before = co_await HoldAll(query);
   // All writes so far have timestamps up to this one, except those of clocks that are far ahead.
   const uint64_t latest = std::clamp<uint64_t>(before.stamp, before.wall_us, before.wall_us + apart);
   const uint64_t stamp = before.begun ? before.stamp : latest;
-  hold.set_stamp(stamp);
-  if (before.begun) hold.set_wall_us(before.wall_us);
-  const Held held = co_await HoldAll(hold);
+  const LeaseRequest acquire{run->id(), LeaseRequest::Acquire(), stamp, before.begun ? before.wall_us : 0};
+  const Held held = co_await HoldAll(acquire);
   // The clocks of members that do not answer may be behind by as much as clocks may differ.
   const bool clocks_known = held.clocks_known || (before.all && held.all);
   const uint64_t behind = clocks_known ? 0 : apart;
@@ -410,9 +406,8 @@ Async<> Restore::Begin(peer::RestoreRun* run) {
   run->set_renewed(held.renewed);
   if (!before.all || !held.all) co_return;
   // A later attempt then needs only one member for the same times.
-  hold.set_wall_us(held.wall_us);
-  hold.set_renewed_by_all(held.renewed);
-  static_cast<void>(co_await HoldAll(hold));
+  const LeaseRequest confirm{run->id(), LeaseRequest::Confirm{held.renewed}, stamp, held.wall_us};
+  static_cast<void>(co_await HoldAll(confirm));
 }
 
 Async<Status> Restore::BeginAtAllSites(const peer::BackupManifest* manifest, BackupProgressPtr progress,
@@ -421,27 +416,33 @@ Async<Status> Restore::BeginAtAllSites(const peer::BackupManifest* manifest, Bac
   for (const peer::BackupType& type : manifest->types()) {
     if (progress->job.Covers(type.name()) && !progress->job.dry_run) types.insert(type.name());
   }
-  peer::RestoreHold hold;
-  hold.set_run(run->id());
-  if (!shard_->sites().name.empty()) static_cast<void>(co_await HoldAll(hold));
+  const LeaseRequest query{run->id(), LeaseRequest::Query()}, release{run->id(), LeaseRequest::Release()};
+  if (!shard_->sites().name.empty()) static_cast<void>(co_await HoldAll(query));
   sites_.Choose(std::move(types));
-  Status begun = co_await sites_.Admit(run->id(), ClusterId{ByteReader(manifest->cluster()).Hash()});
-  if (begun) co_await Begin(run);
-  if (begun) begun = co_await sites_.AwaitTheirWrites(&progress->cancelled);
-  hold.set_end(true);
-  if (!begun) static_cast<void>(co_await HoldAll(hold));
-  co_return begun;
+  Status admitted = co_await sites_.Admit(run->id(), ClusterId{ByteReader(manifest->cluster()).Hash()});
+  if (!admitted) {
+    static_cast<void>(co_await HoldAll(release));
+    co_return admitted;
+  }
+  co_await Begin(run);
+  Status received = co_await sites_.AwaitTheirWrites(&progress->cancelled);
+  if (!received) static_cast<void>(co_await HoldAll(release));
+  co_return received;
 }
 
-Async<> Restore::KeepHolding(Restore* restore, peer::RestoreHold hold, BackupProgressPtr progress,
+Async<> Restore::KeepHolding(Restore* restore, LeaseRequest request, BackupProgressPtr progress,
                              std::shared_ptr<const bool> over) {
   const ShardContext& shard = *restore->shard_;
   for (TimePoint next = shard.Now() + kHoldAgain;;) {
     co_await shard.env.Sleep(kLookForCancelling);
     if (*over) co_return;
-    if (shard.Now() < next && hold.cancelled() == progress->cancelled) continue;
-    hold.set_cancelled(progress->cancelled);
-    static_cast<void>(co_await restore->HoldAll(hold));
+    if (shard.Now() < next && request.Is<LeaseRequest::Cancel>() == progress->cancelled) continue;
+    if (progress->cancelled) {
+      request.kind = LeaseRequest::Cancel();
+    } else {
+      request.kind = LeaseRequest::Acquire();
+    }
+    static_cast<void>(co_await restore->HoldAll(request));
     next = shard.Now() + kHoldAgain;
   }
 }

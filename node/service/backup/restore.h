@@ -11,6 +11,7 @@
 #include "node/env/handler/backup_handler.h"
 #include "node/env/handler/request_handler.h"
 #include "node/protocol/backup.pb.h"
+#include "node/protocol/restore_leases.h"
 #include "node/service/backup/backup_node.h"
 #include "node/service/backup/restore_server.h"
 #include "node/service/backup/restored_sites.h"
@@ -61,7 +62,7 @@ class Restore {
     bool clocks_known = false;                  // All members had answered at that beginning.
     std::optional<peer::RestoreResult> result;  // The run has ended.
   };
-  Async<Held> HoldAll(peer::RestoreHold hold);
+  Async<Held> HoldAll(LeaseRequest request);
   // What the members remember of an earlier attempt.
   Async<Held> Recall(uint64_t run);
   // Sets the times of the run.
@@ -69,7 +70,7 @@ class Restore {
   // Ends the hold again if other sites are in the way.
   Async<Status> BeginAtAllSites(const peer::BackupManifest* manifest, BackupProgressPtr progress,
                                 peer::RestoreRun* run);
-  static Async<> KeepHolding(Restore* restore, peer::RestoreHold hold, BackupProgressPtr progress,
+  static Async<> KeepHolding(Restore* restore, LeaseRequest request, BackupProgressPtr progress,
                              std::shared_ptr<const bool> over);
 
   static Async<> RestoreTrees(Restore* restore, std::shared_ptr<Trees> trees);

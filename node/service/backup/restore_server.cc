@@ -109,54 +109,37 @@ void RestoreServer::OnObjects(NodeId from, peer::RestoreObjects objects, PeerRep
 // ---- Tombstones stay
 
 Async<Result<peer::RestoreHeld>> RestoreServer::Hold(peer::RestoreHold hold) {
-  if (hold.stamp() > kCounterMax / 2) co_return Fail(Errc::kInvalidArgument, "restore: invalid time");
+  const LeaseRequest request = DecodeLeaseRequest(hold);
+  if (request.stamp > kCounterMax / 2) co_return Fail(Errc::kInvalidArgument, "restore: invalid time");
   const ShardEnv& here = shard_->env;
-  const bool begins = hold.stamp() != 0 && !hold.end() && !begun_.contains(hold.run());
-  peer::RestoreHeld held;
+  const bool begins = leases_.Begins(request);
+  uint64_t latest = 0;
   for (ShardIndex index = 0; index < here.link->count(); ++index) {
     RestoreServer* there = of_shard_(index);
-    ShardWork<Result<uint64_t>> work = [there, hold, begins] { return there->HoldHere(hold, begins); };
+    ShardWork<Result<uint64_t>> work = [there, request, begins] { return there->HoldHere(request, begins); };
     const auto known = co_await CallShard<Result<uint64_t>>(here, there->shard_->env, index,
                                                             here.clock->Now() + kKeyTimeout, std::move(work));
     if (!known) co_return Fail(known.error());
-    held.set_stamp(std::max(held.stamp(), *known));
+    latest = std::max(latest, *known);
   }
-  held.set_other_run(shard_->generations.held(/*except=*/hold.run()));
-  // Read last, so that the times of all later writes are later.
-  held.set_wall_us(here.clock->WallNow());
-  const TimePoint now = here.clock->Now();
-  std::erase_if(begun_, [now](const auto& restore) { return restore.second.until < now; });
-  if (hold.end()) begun_.erase(hold.run());
-  if (begins || hold.has_result()) std::erase_if(ended_, [&hold](const auto& end) { return end.run() == hold.run(); });
-  if (hold.has_result()) ended_.push_back(hold);
-  if (ended_.size() > kResultsKept) ended_.erase(ended_.begin());
-  const auto ended = std::ranges::find(ended_, hold.run(), &peer::RestoreHold::run);
-  if (ended != ended_.end()) *held.mutable_result() = ended->result();
-  if (hold.end() || (hold.stamp() == 0 && !begun_.contains(hold.run()))) co_return held;
-  const WallMicros began = hold.wall_us() == 0 ? held.wall_us() : std::min(hold.wall_us(), held.wall_us());
-  const auto [begun, is_new] = begun_.try_emplace(hold.run(), Begun{hold.stamp(), began, held.stamp(), {}});
-  if (hold.renewed_by_all() != 0) begun->second = {hold.stamp(), began, hold.renewed_by_all(), {}, /*of_all=*/true};
-  begun->second.until = now + kHeldFor;
-  held.set_of_all(begun->second.of_all);
-  held.set_begun(!is_new);
-  if (!is_new) held.set_stamp(begun->second.stamp);
-  held.set_wall_us(begun->second.wall_us);
-  held.set_renewed(begun->second.renewed);
+  const bool has_other_run = shard_->generations.held(/*except=*/request.run);
+  // The wall clock is read last, so that the times of all later writes are later.
+  const RestoreLeases::Member member{begins, latest, here.clock->WallNow()};
+  peer::RestoreHeld held = leases_.Apply(request, member, here.clock->Now());
+  held.set_other_run(has_other_run);
   co_return held;
 }
 
-Async<Result<uint64_t>> RestoreServer::HoldHere(peer::RestoreHold hold, bool begins) {
+Async<Result<uint64_t>> RestoreServer::HoldHere(LeaseRequest request, bool begins) {
   if (!shard_->serving) co_return Fail(shard_->WhyNotServing());
   ReapGenerations& generations = shard_->generations;
-  if (hold.end()) {
-    generations.Release(hold.run());
+  if (request.Is<LeaseRequest::Release>()) {
+    generations.Release(request.run);
   } else {
-    generations.Hold(hold.run(), shard_->Now() + kHeldFor);
-    std::erase(cancelled_, hold.run());
-    if (hold.cancelled()) cancelled_.push_back(hold.run());
-    if (cancelled_.size() > kResultsKept) cancelled_.erase(cancelled_.begin());
+    generations.Hold(request.run, shard_->Now() + kHeldFor);
+    leases_.SetCancelled(request.run, request.Is<LeaseRequest::Cancel>());
   }
-  const Status observed = co_await shard_->hybrid_clock.ObserveDurably(hold.stamp() + 1);
+  const Status observed = co_await shard_->hybrid_clock.ObserveDurably(request.stamp + 1);
   // With a clock that is so far behind, this node assigns no timestamps.
   if (!observed && observed.error().code != Errc::kInvalidArgument) co_return Fail(observed.error());
   if (begins) shard_->actors.RetireAll();
@@ -175,8 +158,8 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
   const Result<Headroom::Promise> copies = co_await shard_->memory.AwaitHeadroom(
       Headroom::Rank::kRequests, MemoryToRestore(*shard_, objects), shard_->Now() + kKeyTimeout);
   peer::RestoreCounts counts;
-  if (!copies && !IsFinal(copies.error())) co_return Fail(copies.error());
   if (!copies) {
+    if (!IsFinal(copies.error())) co_return Fail(copies.error());
     counts.set_failed(static_cast<uint64_t>(objects.records_size()));
     counts.set_failure(copies.error().message);
     co_return counts;
@@ -208,7 +191,7 @@ Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects o
 }
 
 bool RestoreServer::MayGoOn(Batch* batch) const {
-  if (std::ranges::count(cancelled_, batch->run) > 0) batch->again = Error{Errc::kUnavailable, "cancelled"};
+  if (leases_.IsCancelled(batch->run)) batch->again = Error{Errc::kUnavailable, "cancelled"};
   return !batch->again;
 }
 

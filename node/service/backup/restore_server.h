@@ -3,11 +3,10 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
-#include <vector>
 
 #include "node/protocol/backup.pb.h"
+#include "node/protocol/restore_leases.h"
 #include "node/service/background/throttle.h"
 #include "node/service/backup/restored_keys.h"
 #include "node/service/base/typed_call.h"
@@ -31,19 +30,10 @@ class RestoreServer {
   const BucketMap& buckets() const { return router_->buckets(); }
 
   // Without a word for so long, a restore no longer holds back the removal of tombstones.
-  static constexpr Duration kHeldFor = std::chrono::hours(1);
-  static constexpr size_t kResultsKept = 100;
+  static constexpr Duration kHeldFor = RestoreLeases::kHeldFor;
 
  private:
   struct Batch;
-  // The times at which a restore began.
-  struct Begun {
-    uint64_t stamp = 0;
-    WallMicros wall_us = 0;
-    uint64_t renewed = 0;  // When this node took new actors.
-    TimePoint until;       // It is forgotten then.
-    bool of_all = false;   // The times cover the clocks of all members.
-  };
 
   template <class Request, class Response>
   void Answer(NodeId from, Request request, PeerReply<Response> reply,
@@ -54,7 +44,7 @@ class RestoreServer {
 
   // ---- On each shard.
   // Returns the latest time that the shard knows. `begins`: it takes new actors.
-  Async<Result<uint64_t>> HoldHere(peer::RestoreHold hold, bool begins);
+  Async<Result<uint64_t>> HoldHere(LeaseRequest request, bool begins);
   // Returns false, and fails the batch, if its restore is cancelled.
   bool MayGoOn(Batch* batch) const;
   static Async<Result<peer::RestoreCounts>> RestoreHere(RestoreServer* server, std::shared_ptr<Batch> batch);
@@ -66,9 +56,7 @@ class RestoreServer {
   RestoredKeys keys_;
   Throttle throttle_;
   OfShard of_shard_;
-  std::vector<uint64_t> cancelled_;       // Restores, the oldest first.
-  std::map<uint64_t, Begun> begun_;       // By restore; on shard 0.
-  std::vector<peer::RestoreHold> ended_;  // With their results, the oldest first; on shard 0.
+  RestoreLeases leases_;  // Shards other than 0 know only which runs are cancelled.
 };
 
 }  // namespace dynamo

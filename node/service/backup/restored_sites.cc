@@ -13,9 +13,10 @@ void RestoredSites::Choose(std::set<std::string> types) {
   chosen_.erase(sites.name);
 }
 
-Async<Result<peer::SiteHeld>> RestoredSites::Ask(const std::string& site, peer::RestoreHold hold) {
-  hold.clear_result();
-  return Expect<peer::SiteHeld>(sites_->links.Ask(site, SiteLinks::Lane::kWrites, AsRequest(std::move(hold))));
+Async<Result<peer::SiteHeld>> RestoredSites::Ask(const std::string& site, LeaseRequest request) {
+  if (auto* release = std::get_if<LeaseRequest::Release>(&request.kind)) release->result.reset();
+  return Expect<peer::SiteHeld>(
+      sites_->links.Ask(site, SiteLinks::Lane::kWrites, AsRequest(EncodeLeaseRequest(request))));
 }
 
 // The caller holds this site's members already. So of two restores, at least one finds the other.
@@ -24,11 +25,10 @@ Async<Status> RestoredSites::Admit(uint64_t run, ClusterId origin) {
   for (const std::string& type : types_) {
     if (Status open = sites_->shard->sites().CheckWritable(type); !open) co_return open;
   }
-  peer::RestoreHold hold;
-  hold.set_run(run);
+  const LeaseRequest query{run, LeaseRequest::Query()};
   for (const std::string& site : SiteNames(chosen_)) {
     const WallMicros asked = sites_->shard->env.clock->WallNow();
-    const Result<peer::SiteHeld> held = co_await Ask(site, hold);
+    const Result<peer::SiteHeld> held = co_await Ask(site, query);
     if (!held)
       co_return Fail(Errc::kUnavailable,
                      fmt::format("a restore of shared bucket types needs site {}: {}", site, held.error().message));
@@ -55,9 +55,9 @@ Async<Status> RestoredSites::Admit(uint64_t run, ClusterId origin) {
   co_return (co_await sites_->change_topology(std::move(change))).map([](uint64_t) {});
 }
 
-Async<std::vector<Result<peer::RestoreHeld>>> RestoredSites::Hold(peer::RestoreHold hold) {
+Async<std::vector<Result<peer::RestoreHeld>>> RestoredSites::Hold(LeaseRequest request) {
   std::vector<Async<Result<peer::SiteHeld>>> calls;
-  for (const std::string& site : chosen_) calls.push_back(Ask(site, hold));
+  for (const std::string& site : chosen_) calls.push_back(Ask(site, request));
   const auto sites = co_await AwaitAll(sites_->shard->env.scope, std::move(calls));
   std::vector<Result<peer::RestoreHeld>> members;
   for (const Result<peer::SiteHeld>& site : sites) {

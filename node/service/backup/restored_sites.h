@@ -2,6 +2,7 @@
 // do.
 #pragma once
 
+#include "node/protocol/restore_leases.h"
 #include "node/service/sites/contacts.h"
 
 namespace dynamo {
@@ -17,12 +18,12 @@ class RestoredSites {
   // by all its sites, or one of them runs a restore, which would count counters twice.
   Async<Status> Admit(uint64_t run, ClusterId origin);
   // The answers of their members, and an error for each site at which any is missing.
-  Async<std::vector<Result<peer::RestoreHeld>>> Hold(peer::RestoreHold hold);
+  Async<std::vector<Result<peer::RestoreHeld>>> Hold(LeaseRequest request);
   // Waits until what they have acknowledged so far is here. kTimeout. `cancelled` outlives the call.
   Async<Status> AwaitTheirWrites(const bool* cancelled);
 
  private:
-  Async<Result<peer::SiteHeld>> Ask(const std::string& site, peer::RestoreHold hold);
+  Async<Result<peer::SiteHeld>> Ask(const std::string& site, LeaseRequest request);
 
   ShardSites* sites_;
   SiteContacts* contacts_;

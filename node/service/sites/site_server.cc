@@ -33,22 +33,21 @@ bool RestoreNeedsNewActors(const LocalShard& shard, const std::string& site) {
   });
 }
 
-Async<std::vector<Result<peer::Response>>> PassHoldOn(LocalShard* shard, peer::RestoreHold hold) {
-  return AskMembers(shard, shard->topology().MemberIds(), AsRequest(std::move(hold)),
+Async<std::vector<Result<peer::Response>>> PassHoldOn(LocalShard* shard, LeaseRequest lease) {
+  return AskMembers(shard, shard->topology().MemberIds(), AsRequest(EncodeLeaseRequest(lease)),
                     shard->Now() + shard->config->site_timeout / 2);
 }
 
 // A member begins a restore when it is held with a stamp. It then takes new actors for all bucket types, and each of
 // these stays in the counters and sets that it changes. So the stamp and the hold go in separate messages.
-Async<std::vector<Result<peer::Response>>> HoldWithSameActors(LocalShard* shard, peer::RestoreHold hold) {
+Async<std::vector<Result<peer::Response>>> HoldWithSameActors(LocalShard* shard, LeaseRequest lease) {
   const std::vector<NodeId> members = shard->topology().MemberIds();
   const Duration timeout = shard->config->site_timeout / 4;
-  peer::RestoreHold only_stamp;  // The end of no run.
-  only_stamp.set_stamp(hold.stamp());
-  only_stamp.set_end(true);
-  const auto stamped = co_await AskMembers(shard, members, AsRequest(std::move(only_stamp)), shard->Now() + timeout);
-  hold.clear_stamp();
-  auto held = co_await AskMembers(shard, members, AsRequest(std::move(hold)), shard->Now() + timeout);
+  const LeaseRequest only_stamp{/*run=*/0, LeaseRequest::Release(), lease.stamp};  // The end of no run.
+  const auto stamped =
+      co_await AskMembers(shard, members, AsRequest(EncodeLeaseRequest(only_stamp)), shard->Now() + timeout);
+  lease.stamp = 0;
+  auto held = co_await AskMembers(shard, members, AsRequest(EncodeLeaseRequest(lease)), shard->Now() + timeout);
   for (size_t i = 0; i < members.size(); ++i) {
     if (!stamped[i]) held[i] = Fail(stamped[i].error());
   }
@@ -56,15 +55,15 @@ Async<std::vector<Result<peer::Response>>> HoldWithSameActors(LocalShard* shard,
 }
 
 // On shard 0. The results of this site's own restores are not the other site's business.
-Async<Result<peer::SiteHeld>> HoldMembers(LocalShard* shard, std::string site, peer::RestoreHold hold) {
+Async<Result<peer::SiteHeld>> HoldMembers(LocalShard* shard, std::string site, LeaseRequest lease) {
   if (shard->sites().TypesWith(site).empty())
     co_return Fail(Errc::kConflict, "no bucket type is shared with site " + site);
-  hold.clear_result();
-  hold.clear_cancelled();
-  hold.set_run(HashOf(site, hold.run()).low);
-  const bool keeps_actors = hold.stamp() != 0 && !hold.end() && !RestoreNeedsNewActors(*shard, site);
+  if (auto* release = std::get_if<LeaseRequest::Release>(&lease.kind)) release->result.reset();
+  if (lease.Is<LeaseRequest::Cancel>()) lease.kind = LeaseRequest::Acquire();
+  lease.run = HashOf(site, lease.run).low;
+  const bool keeps_actors = lease.MayBegin() && !RestoreNeedsNewActors(*shard, site);
   const auto ask_members = keeps_actors ? HoldWithSameActors : PassHoldOn;
-  const auto answers = co_await ask_members(shard, std::move(hold));
+  const auto answers = co_await ask_members(shard, std::move(lease));
   peer::SiteHeld held;
   for (const Result<peer::Response>& answer : answers) {
     if (answer) *held.add_members() = answer->restore_held();
@@ -159,19 +158,19 @@ SiteServer::Answer SiteServer::InRange(std::string site, Message message, Work w
 
 // Each restore takes memory at all members for an hour, and may make them draw new actors. A run can begin again after
 // its end, so each end counts.
-bool SiteServer::AdmitRestore(const std::string& site, const peer::RestoreHold& hold) {
+bool SiteServer::AdmitRestore(const std::string& site, const LeaseRequest& lease) {
   constexpr size_t kRunsMax = 256;
   auto& [running, ended] = restores_[site];
   const TimePoint now = shard_->Now();
   const auto is_old = [now](TimePoint heard) { return heard + std::chrono::hours(1) < now; };
   std::erase_if(running, [&is_old](const auto& run) { return is_old(run.second); });
   std::erase_if(ended, is_old);
-  if (running.size() + ended.size() >= kRunsMax && !running.contains(hold.run())) return false;
-  if (hold.end()) {
-    running.erase(hold.run());
+  if (running.size() + ended.size() >= kRunsMax && !running.contains(lease.run)) return false;
+  if (lease.Is<LeaseRequest::Release>()) {
+    running.erase(lease.run);
     ended.push_back(now);
   } else {
-    running[hold.run()] = now;
+    running[lease.run] = now;
   }
   return true;
 }
@@ -195,12 +194,13 @@ SiteServer::Answer SiteServer::Serve(std::string site, peer::Request request) {
     case peer::Request::kSiteHello:
       return sites_->On<peer::Response>(
           0, [contacts = contacts_, site](ShardSites*) { return AsResponse(contacts->StateFor(site)); });
-    case peer::Request::kRestoreHold:
-      if (!AdmitRestore(site, request.restore_hold()))
+    case peer::Request::kRestoreHold: {
+      const LeaseRequest lease = DecodeLeaseRequest(request.restore_hold());
+      if (!AdmitRestore(site, lease))
         return RefuseWith({Errc::kOverloaded, "overload: too many restores within an hour"});
-      return sites_->On<peer::Response>(0, [site, hold = request.restore_hold()](ShardSites* first) {
-        return AsResponse(HoldMembers(first->shard, site, hold));
-      });
+      return sites_->On<peer::Response>(
+          0, [site, lease](ShardSites* first) { return AsResponse(HoldMembers(first->shard, site, lease)); });
+    }
     default: return RefuseWith({Errc::kUnsupported, "the site port does not serve this kind of request"});
   }
 }

@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "node/protocol/restore_leases.h"
 #include "node/service/sites/contacts.h"
 
 namespace dynamo {
@@ -30,7 +31,7 @@ class SiteServer : public PeerHandler {
   Status CheckClusters(const std::string& site, const peer::Request& request) const;
   Async<> Respond(std::string site, peer::Request request, size_t bytes, Headroom::Promise copies, Responder respond);
   Answer Serve(std::string site, peer::Request request);
-  bool AdmitRestore(const std::string& site, const peer::RestoreHold& hold);
+  bool AdmitRestore(const std::string& site, const LeaseRequest& lease);
   Async<Result<peer::SiteLacks>> Store(std::string site, peer::SitePut put);
   template <class Message, class Work>
   Answer InRange(std::string site, Message message, Work work);
