@@ -1,5 +1,7 @@
 #include "node/core/table/seals.h"
 
+#include "common/base/check.h"
+
 namespace dynamo::table {
 namespace {
 
@@ -47,6 +49,7 @@ bool DropFailedReaders(const consistent::View& view, uint64_t backlog_max, Fence
 
 Sealed ApplySeal(const Seal& seal, const Layout& layout, uint32_t partition, uint64_t backlog_max,
                  consistent::View* view, Fence* fence) {
+  const Stamp clock_before = view->tally().clock;
   view->RaiseClock(std::max({Stamp{1}, seal.least, view->median_time()}));
   const FeedMark end{view->version(), view->tally().logged_bytes};
   const auto is_own = [&seal](const FeedCursor& cursor) { return cursor.lease && cursor.reader == seal.reader; };
@@ -66,6 +69,9 @@ Sealed ApplySeal(const Seal& seal, const Layout& layout, uint32_t partition, uin
   DropFailedReaders(*view, backlog_max, fence);
 
   Sealed sealed{std::nullopt, end, view->tally().clock, ClosedStamp(*fence, view->tally().clock)};
+  DYNAMO_CHECK(sealed.clock != 0 && sealed.clock >= clock_before);  // Rule R1.
+  DYNAMO_CHECK(sealed.closed <= sealed.clock);                      // Rule R6.
+  DYNAMO_CHECK(sealed.clock >= seal.least);                         // Rule R13.
   if (const auto own = std::ranges::find_if(cursors, is_own); own != cursors.end())
     sealed.cursor = {VersionOfEntry(own->through), own->lease->logged_bytes};
   return sealed;

@@ -115,26 +115,28 @@ Async<Status> BackupCreation::Run() {
   // Tables have no hints.
   const bool delivered = is_base_ || co_await hints_.AwaitDelivery(progress_);
   if (!delivered) AddGap(progress_.get(), DescribeEarlierWrites(hints_.Absent(progress_->job)));
-  Result<ActiveTables> tables = co_await ReadActiveTables();
-  Status done = co_await WriteContent();
-  if (done) co_await NoteWholeTables(std::move(tables));
-  if (done && !mark.IsRespected()) {
-    done =
-        Fail(Errc::kStorage, "the storage was away for so long that a deletion may have removed parts of the backup");
-  }
-  if (done) {
-    for (const peer::BackupType& described : manifest_.types()) {
-      const BucketType* const type = node_->shard->topology().FindType(described.name());
-      if (type != nullptr && type->life_since != described.life_since())
-        AddGap(progress_.get(), "bucket type " + described.name() + " was deleted and created again during the backup");
-    }
-    ReportGaps();
-    manifest_.set_ended_us(env.clock->WallNow());
-    if (is_base_ && !progress_->gaps.empty()) done = Fail(Errc::kUnavailable, progress_->gaps.front());
-  }
-  if (done) done = co_await storage_->Put(ManifestOf(id), EncodeBackupBlock(manifest_));
+  Status done = co_await WriteAll(id, &mark);
   co_await mark.End();
   co_return done;
+}
+
+Async<Status> BackupCreation::WriteAll(std::string id, RunningMark* mark) {
+  Result<ActiveTables> tables = co_await ReadActiveTables();
+  if (Status written = co_await WriteContent(); !written) co_return written;
+  co_await NoteWholeTables(std::move(tables));
+  if (!mark->IsRespected()) {
+    co_return Fail(Errc::kStorage,
+                   "the storage was away for so long that a deletion may have removed parts of the backup");
+  }
+  for (const peer::BackupType& described : manifest_.types()) {
+    const BucketType* const type = node_->shard->topology().FindType(described.name());
+    if (type != nullptr && type->life_since != described.life_since())
+      AddGap(progress_.get(), "bucket type " + described.name() + " was deleted and created again during the backup");
+  }
+  ReportGaps();
+  manifest_.set_ended_us(node_->shard->env.clock->WallNow());
+  if (is_base_ && !progress_->gaps.empty()) co_return Fail(Errc::kUnavailable, progress_->gaps.front());
+  co_return co_await storage_->Put(ManifestOf(id), EncodeBackupBlock(manifest_));
 }
 
 Async<Status> BackupCreation::WriteContent() {

@@ -11,6 +11,7 @@
 
 #include "node/service/backup/backup_node.h"
 #include "node/service/backup/earlier_hints.h"
+#include "node/service/backup/running_mark.h"
 #include "node/service/backup/stored_backups.h"
 
 namespace dynamo {
@@ -48,6 +49,8 @@ class BackupCreation {
   Async<> ReadParent(std::string id);
   void AddIndexesInParent(const Tree& tree, peer::BackupTree* request) const;
 
+  // The content, and then the manifest.
+  Async<Status> WriteAll(std::string id, RunningMark* mark);
   // All trees, and the cut of the tables.
   Async<Status> WriteContent();
 

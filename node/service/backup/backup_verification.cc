@@ -114,7 +114,8 @@ Status BackupVerification::Report(const std::string& file, const Error& error) {
   if (error.code == Errc::kNotFound) {
     AddGap(progress_.get(), file + " is missing");
   } else if (error.code == Errc::kCorrupt || error.code == Errc::kUnsupported) {
-    AddGap(progress_.get(), error.message.starts_with(file) ? error.message : file + ": " + error.message);
+    const bool names_file = error.As<NamesBackupFile>() != nullptr;
+    AddGap(progress_.get(), names_file ? error.message : file + ": " + error.message);
   } else {
     return Fail(error);
   }

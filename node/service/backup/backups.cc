@@ -204,15 +204,17 @@ Async<Status> Backups::VerifyLatest(BackupStoragePtr storage, BackupProgressPtr 
   BackupJob latest = progress->job;
   latest.at_us = BackupJob::kLatest;
   const Result<PlaceInLog> place = co_await FindInLog(node_.shard, std::move(latest));
-  if (!place && place.error().code == Errc::kNotFound) co_return backup;
-  if (!place && place.error().code != Errc::kCorrupt) co_return Fail(place.error());
   const size_t gaps = progress->gaps.size();
   Status read;
   if (place) {
     BackupVerification verification(node_.shard, place->storage, progress);
     read = co_await verification.RunOnLog(*place);
-  } else {
+  } else if (place.error().code == Errc::kCorrupt) {
     AddGap(progress.get(), place.error().message);
+  } else if (place.error().code == Errc::kNotFound) {
+    co_return backup;
+  } else {
+    co_return Fail(place.error());
   }
   for (size_t i = gaps; i < progress->gaps.size(); ++i) progress->gaps[i].insert(0, "in the log: ");
   co_return read;

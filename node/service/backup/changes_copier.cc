@@ -50,7 +50,9 @@ class ChangesWriter {
 
  private:
   void EndBlock() {
-    if (std::exchange(block_bytes_, 0) > 0) content_ += EncodeBackupBlock(std::exchange(block_, {}));
+    if (block_bytes_ == 0) return;
+    block_bytes_ = 0;
+    content_ += EncodeBackupBlock(std::exchange(block_, {}));
   }
 
   BackupStoragePtr storage_;
@@ -96,8 +98,10 @@ class PieceReader {
       logged_bytes_ += record.value.size();
       writer->Add(*std::move(entry->logged), std::move(entry->item));
     }
-    if (read.page.through) left_.KeepAfter(*read.page.through);
-    if (read.page.through && !left_.empty()) return {};
+    if (read.page.through) {
+      left_.KeepAfter(*read.page.through);
+      if (!left_.empty()) return {};
+    }
     EndAt(wanted_.through());
     copied_.set_closed(wanted_.closed());
     return {};
@@ -156,8 +160,11 @@ Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request
       waiting.pop_front();
       if (page) bytes += table::BytesOfValues(page->page.records);
       const Status added = page ? piece->AddPage(*std::move(page), &writer) : Fail(page.error());
-      if (!added) copied.set_error(fmt::format("partition {}: {}", piece->copied().partition(), added.error().message));
-      if (added && !piece->is_done()) waiting.push_back(piece);
+      if (!added) {
+        copied.set_error(fmt::format("partition {}: {}", piece->copied().partition(), added.error().message));
+      } else if (!piece->is_done()) {
+        waiting.push_back(piece);
+      }
     }
     calls_->OnLogProgress(bytes, PartitionsOf(waiting), shard.Now() - began);
     if (shard.Now() >= until) waiting.clear();

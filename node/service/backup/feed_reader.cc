@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/check.h"
 #include "node/env/async/awaited.h"
 #include "node/env/async/task_group.h"
 #include "node/protocol/log_spans.h"
@@ -59,8 +60,12 @@ Async<FeedReader::Seals> FeedReader::Seal(table::Stamp least) {
   if (const WallMicros now = TimeOfCuts(*node_->shard); highest_ > now + kJitterMicros)
     seals.round.set_ahead_us(highest_ - now);
   for (const auto& [partition, sealed] : seals.of_partitions) {
-    if (sealed && !sealed->cursor) seals.dropped_by = partition;
-    if (sealed && sealed->cursor) seals.backlog_bytes += sealed->end.logged_bytes - sealed->cursor->logged_bytes;
+    if (!sealed) continue;
+    if (sealed->cursor) {
+      seals.backlog_bytes += sealed->end.logged_bytes - sealed->cursor->logged_bytes;
+    } else {
+      seals.dropped_by = partition;
+    }
   }
   co_return seals;
 }
@@ -93,9 +98,11 @@ Async<Status> FeedReader::Copy(Seals* seals, peer::CopyChanges request) {
   for (auto& [member, own] : requests) copies.push_back(CopyAt(member, std::move(own)));
   Status all = table::CheckAllSealed(seals->of_partitions);
   for (const Result<peer::ChangesCopied>& copied : co_await AwaitAll(env.scope, std::move(copies))) {
-    if (!copied || !copied->error().empty())
-      all = Fail(copied ? Error{Errc::kUnavailable, copied->error()} : copied.error());
-    if (!copied) continue;
+    if (!copied) {
+      all = Fail(copied.error());
+      continue;
+    }
+    if (!copied->error().empty()) all = Fail(Errc::kUnavailable, copied->error());
     seals->round.mutable_pieces()->MergeFrom(copied->pieces());
     seals->round.mutable_files()->MergeFrom(copied->files());
   }
@@ -131,6 +138,7 @@ table::Stamp FeedReader::ClosedAfter(const peer::LogRound& round) const {
 }
 
 void FeedReader::OnStored(const peer::LogRound& round) {
+  DYNAMO_CHECK(round.reader() == id_);  // Rule R8.
   for (const peer::FeedPiece& piece : round.pieces()) {
     if (piece.partition() >= closed_.size()) continue;
     closed_[piece.partition()] = std::max(closed_[piece.partition()], piece.closed());

@@ -26,6 +26,7 @@ class FeedReader {
   uint64_t id() const { return id_; }
   // Adds the reader to the partitions that this object has not added it to. An error names one that is left.
   Async<Status> Begin();
+  bool has_begun() const { return begun_.size() == passed_.size(); }  // In all partitions.
   // Errors likewise.
   Async<Status> End();
 

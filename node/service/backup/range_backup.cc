@@ -74,7 +74,8 @@ Async<Status> RangeBackup::EndPart() {
   if (!writer_) co_return Status{};
   auto files = writer_->Finish(result_.index().empty() ? &result_ : result_.add_later_parts());
   writer_.reset();
-  co_return files ? co_await Put(std::move(*files)) : Fail(std::move(files.error()));
+  if (!files) co_return Fail(std::move(files.error()));
+  co_return co_await Put(std::move(*files));
 }
 
 // Packs may have gone without a deletion: rules of a bucket and scheduled jobs remove old files. A new backup that used
@@ -155,9 +156,10 @@ Async<Status> RangeBackup::WriteObjects() {
       if (Status added = co_await Add(std::move(stored)); !added) co_return added;
       // A page has only the heads of large objects.
       if (bytes_read_ < shard_->config->background_page_bytes && !last) continue;
-      Status put = MayWrite();
-      if (put && writer_) put = co_await Put(writer_->TakePacks());
-      if (!put) co_return put;
+      if (Status allowed = MayWrite(); !allowed) co_return allowed;
+      if (writer_) {
+        if (Status put = co_await Put(writer_->TakePacks()); !put) co_return put;
+      }
       co_await throttle_->Spend(std::exchange(bytes_read_, 0));
     }
     more = !scan.at_end();
@@ -178,8 +180,10 @@ Async<Status> RangeBackup::Add(KeyValue stored) {
     const Topology& topology = shard_->topology();
     Result<Bytes> whole =
         co_await ReadDivided(snapshot_.get(), *key, std::move(stored.value), topology.partitions, topology.ring_seed);
-    if (!whole && whole.error().code == Errc::kCorrupt) co_return OnUnreadable(stored.key);
-    if (!whole) co_return Fail(std::move(whole.error()));
+    if (!whole) {
+      if (whole.error().code == Errc::kCorrupt) co_return OnUnreadable(stored.key);
+      co_return Fail(std::move(whole.error()));
+    }
     stored.value = *std::move(whole);
     bytes_read_ += stored.value.size();
   }

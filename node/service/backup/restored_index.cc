@@ -177,8 +177,10 @@ Async<Status> ReadIndex(WorkPtr work) {
   const std::string& name = work->tree.index();
   Result<peer::BackupIndex> index = co_await ReadBackupFile<peer::BackupIndex>(work->storage, name);
   // Members of an older release do not know the message: they answer with kUnsupported.
-  if (!index && index.error().code == Errc::kUnsupported) index.error().code = Errc::kCorrupt;
-  if (!index) co_return Fail(std::move(index.error()));
+  if (!index) {
+    if (index.error().code == Errc::kUnsupported) index.error().code = Errc::kCorrupt;
+    co_return Fail(std::move(index.error()));
+  }
   work->index = std::move(*index);
   Result<std::vector<std::vector<uint32_t>>> entries = EntriesByBlock(work->index);
   if (!entries) co_return Fail(entries.error().code, name + ": " + entries.error().message);

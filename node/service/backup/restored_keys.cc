@@ -21,10 +21,13 @@ Async<Result<RestoreOutcome>> RestoredKeys::Restore(KeyPtr key, Bytes backed_up,
                                                     TimePoint deadline) {
   if (!shard_->serving) co_return Fail(shard_->WhyNotServing());
   if (shard_->TypeOf(key->key) == nullptr) co_await shard_->FetchTopologyIfTypeUnknown(key->key);
-  // A dry run does not create the types that are missing.
-  if (shard_->TypeOf(key->key) == nullptr && dry_run) co_return RestoreOutcome::kRestored;
-  if (const BucketType* type = shard_->TypeOf(key->key); type != nullptr && type->consistent())
+  const BucketType* const type = shard_->TypeOf(key->key);
+  if (type == nullptr) {
+    // A dry run does not create the types that are missing.
+    if (dry_run) co_return RestoreOutcome::kRestored;
+  } else if (type->consistent()) {
     co_return co_await values_->RestoreByLeader(std::move(key), std::move(backed_up), terms, dry_run, deadline);
+  }
   const Result<KeyLocks::Guard> guard = co_await restoring_.Acquire(key->position);
   if (!guard) co_return Fail(guard.error());
   Result<RestoreDecision> decision = co_await Decide(key, std::move(backed_up), terms, dry_run, deadline);

@@ -121,12 +121,15 @@ Async<Result<uint64_t>> CreateOrResume(LocalShard* shard, table::TableHandler* t
                                        bool dry_run) {
   for (const TimePoint until = shard->Now() + kTryCatalogFor;;) {
     const Result<table::TablePtr> there = co_await tables->Load(definition.name, tables->NewDeadline());
-    if (there && GoesOnWith((*there)->definition, definition)) co_return (*there)->schema().id;
-    if (there)
+    if (there) {
+      if (GoesOnWith((*there)->definition, definition)) co_return (*there)->schema().id;
       co_return Fail(Errc::kConflict, "the name is in use; delete that table first, or restore under another name");
+    }
     Result<table::Definition> created = Fail(there.error());
-    if (there.error().code == Errc::kNotFound)
-      created = dry_run ? definition : co_await tables->Create(definition, tables->NewDeadline());
+    if (there.error().code == Errc::kNotFound) {
+      if (dry_run) co_return definition.schema.id;
+      created = co_await tables->Create(definition, tables->NewDeadline());
+    }
     if (created) co_return created->schema.id;
     if (created.error().code == Errc::kTooLarge || shard->Now() >= until) co_return Fail(created.error());
     co_await shard->env.Sleep(kTryCatalogAgain);
@@ -255,8 +258,10 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
       AddGap(progress.get(), fmt::format("table {} was {} when the backup was made, and may lack items; use another "
                                          "backup, or restore it with --as and --replace",
                                          backed_up.name, WhyNotWhole(backed_up)));
-      if (!AcceptsGaps(job) && !job.bucket.empty()) co_return Fail(Errc::kConflict, progress->gaps.back());
-      if (!AcceptsGaps(job)) continue;
+      if (!AcceptsGaps(job)) {
+        if (job.bucket.empty()) continue;
+        co_return Fail(Errc::kConflict, progress->gaps.back());
+      }
     }
     const table::Definition definition = ForRestore(backed_up, job, manifest->cut().stamp(), run->id());
     const Result<uint64_t> id = co_await CreateOrResume(shard, tables, definition, job.dry_run);

@@ -67,10 +67,11 @@ bool IsIdFromBefore(std::string_view id, WallMicros time) {
 Async<Status> ChangesInFile::Read(BackupStoragePtr storage, std::string name, uint64_t bytes) {
   name_ = std::move(name);
   Result<Bytes> stored = co_await storage->Get(name_);
-  if (!stored) co_return Fail(stored.error().code, name_ + ": " + stored.error().message);
+  if (!stored) co_return Fail(ErrorInBackupFile(name_, stored.error()));
   content_ = *std::move(stored);
   Result<std::vector<std::string_view>> blocks = SplitIntoBlocks(content_);
-  if (!blocks || content_.size() != bytes) co_return Fail(Errc::kCorrupt, name_ + ": cut off or damaged");
+  if (!blocks || content_.size() != bytes)
+    co_return Fail(ErrorInBackupFile(name_, {Errc::kCorrupt, "cut off or damaged"}));
   blocks_ = *std::move(blocks);
   co_return Status{};
 }
@@ -78,7 +79,7 @@ Async<Status> ChangesInFile::Read(BackupStoragePtr storage, std::string name, ui
 Result<peer::BackupRecords> ChangesInFile::Block(size_t block) const {
   peer::BackupRecords records;
   const Status decoded = DecodeBackupBlock(blocks_.at(block), &records);
-  if (!decoded) return Fail(decoded.error().code, name_ + ": " + decoded.error().message);
+  if (!decoded) return Fail(ErrorInBackupFile(name_, decoded.error()));
   return records;
 }
 
@@ -117,8 +118,10 @@ Async<Result<std::vector<StoredBackup>>> ReadBackups(BackupStoragePtr storage, F
   std::vector<StoredBackup> backups;
   for (const std::string& name : *names) {
     auto manifest = co_await ReadBackupFile<peer::BackupManifest>(storage, name);
-    if (!manifest && manifest.error().code == Errc::kNotFound) continue;  // It has just been deleted.
-    if (!manifest && !IsUnreadable(manifest.error())) co_return Fail(std::move(manifest.error()));
+    if (!manifest) {
+      if (manifest.error().code == Errc::kNotFound) continue;  // It has just been deleted.
+      if (!IsUnreadable(manifest.error())) co_return Fail(std::move(manifest.error()));
+    }
     if (name == ManifestOf("folder") && (!manifest || manifest->id() != "folder")) continue;
     if (manifest && used != nullptr) used->Add(*manifest);
     backups.push_back(StoredBackup{BaseName(name), manifest.map(OutlineOf)});

@@ -16,14 +16,20 @@ namespace dynamo {
 
 using BackupStoragePtr = std::shared_ptr<BackupStorage>;
 
-// Errors as BackupStorage::Get and DecodeBackupBlock; the message names the file.
+// The detail of an error whose message begins with the name of the file.
+struct NamesBackupFile {};
+inline Error ErrorInBackupFile(const std::string& name, const Error& cause) {
+  return {cause.code, name + ": " + cause.message, Effect::kUnstated, NamesBackupFile{}};
+}
+
+// Errors as BackupStorage::Get and DecodeBackupBlock, with the detail NamesBackupFile.
 template <class Message>
 Async<Result<Message>> ReadBackupFile(BackupStoragePtr storage, std::string name) {
   const Result<Bytes> stored = co_await storage->Get(name);
-  if (!stored) co_return Fail(stored.error().code, name + ": " + stored.error().message);
+  if (!stored) co_return Fail(ErrorInBackupFile(name, stored.error()));
   Message message;
   const Status decoded = DecodeBackupBlock(*stored, &message);
-  if (!decoded) co_return Fail(decoded.error().code, name + ": " + decoded.error().message);
+  if (!decoded) co_return Fail(ErrorInBackupFile(name, decoded.error()));
   co_return message;
 }
 

@@ -129,8 +129,11 @@ Async<Status> ReadPins(const ShardContext* shard, BackupStoragePtr storage, PinS
     for (Result<peer::LogPin>& pin :
          co_await ReadSomeFiles<peer::LogPin>(*shard, storage, std::span(*names).subspan(next))) {
       const std::string& name = (*names)[next++];
-      if (!pin && !IsGoneOrDamaged(pin.error())) co_return Fail(std::move(pin.error()));
-      if (pin || pin.error().code == Errc::kCorrupt) (*known)[name.substr(id_begins)] = pin.and_then(SummaryOfPin);
+      if (!pin) {
+        if (!IsGoneOrDamaged(pin.error())) co_return Fail(std::move(pin.error()));
+        if (pin.error().code != Errc::kCorrupt) continue;
+      }
+      (*known)[name.substr(id_begins)] = pin.and_then(SummaryOfPin);
     }
   }
   co_return Status{};
@@ -138,8 +141,10 @@ Async<Status> ReadPins(const ShardContext* shard, BackupStoragePtr storage, PinS
 
 Async<> ListLog(const ShardContext* shard, std::string url, BackupListing* listing) {
   const Result<StoredLog> log = co_await OpenLog(shard, std::move(url));
-  if (!log && log.error().code != Errc::kNotFound) listing->log_error = log.error().message;
-  if (!log) co_return;
+  if (!log) {
+    if (log.error().code != Errc::kNotFound) listing->log_error = log.error().message;
+    co_return;
+  }
   const Result<peer::LogState> state = co_await ReadLastState(log->storage, &listing->log_error);
   PinSummaries pins;
   const Status read = co_await ReadPins(shard, log->storage, &pins);
@@ -222,8 +227,11 @@ Async<Status> ExtendCut(const ShardContext* shard, PlaceInLog place, peer::Backu
       for (const auto& round :
            co_await ReadSomeFiles<peer::LogRound>(*shard, place.storage, std::span(*names).subspan(next))) {
         // The gap shows whether the cut needs it.
-        if (!round && !IsGoneOrDamaged(round.error())) co_return Fail(round.error());
-        if (round && !cut.is_whole()) cut.Add(*round);
+        if (!round) {
+          if (IsGoneOrDamaged(round.error())) continue;
+          co_return Fail(round.error());
+        }
+        if (!cut.is_whole()) cut.Add(*round);
       }
     }
   }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/check.h"
 #include "node/env/async/awaited.h"
 #include "node/service/backup/stored_backups.h"
 
@@ -26,7 +27,8 @@ Async<> TableCut::Repeat(Attempt attempt, Duration patience) {
     if (done) break;
     // A backlog is being copied, unless a partition stands still.
     if (cut_.files_size() > files && reader_.ClosedAfter({}) > closed) until = shard.Now() + patience;
-    if (whole_ && (progress_->cancelled || shard.Now() >= until)) whole_ = done;
+    const bool gives_up = progress_->cancelled || shard.Now() >= until;
+    if (gives_up && whole_) whole_ = done;  // The first error stays.
     progress_->error = done.error().message;
     co_await shard.env.Sleep(backoff.Next());
   }
@@ -36,6 +38,7 @@ Async<> TableCut::Repeat(Attempt attempt, Duration patience) {
 Async<Status> TableCut::During(Async<Status> snapshots) {
   const ShardEnv& env = node_->shard->env;
   co_await Repeat(&TableCut::Begin, kCutBeginsWithin);
+  DYNAMO_CHECK(!whole_ || reader_.has_begun());  // Rule R10.
   const Awaited<Status> taken(env.scope);
   env.scope->Spawn(PassResult(std::move(snapshots), taken));
   for (TimePoint next = env.clock->Now() + kCutRoundEvery; whole_ && !co_await taken.WaitUntil(env.clock, next);) {
