@@ -161,6 +161,17 @@ class Banned(TidyTest):
     def test_adapters_may_use_threads(self):
         self.assert_clean({"node/adapter/pool.cc": "std::thread t;\n"})
 
+    def test_finds_searches_in_messages(self):
+        for search in ('error.message.find("x")', 'message.starts_with("x")', "error->message.contains(kX)", 'code.message().ends_with("x")'):
+            with self.subTest(search):
+                self.assert_one("node/adapter/pool.cc:1: message text", {"node/adapter/pool.cc": f"auto f() {{ return {search}; }}\n"})
+
+    def test_accepts_a_search_for_one_character_and_the_shared_phrases(self):
+        self.assert_clean({"node/adapter/pool.cc": "auto f() { return message.find(':'); }\n"})
+        self.assert_clean({
+            "common/base/error_phrases.h": header("inline bool f() { return message.contains(kX); }"),
+            "node/adapter/pool.cc": '#include "common/base/error_phrases.h"\n'})
+
     def test_unordered_containers_need_a_mark(self):
         self.assert_one("node/service/put.cc:2: unordered", {"node/service/put.cc": "#include <unordered_map>\nstd::unordered_map<int, int> m;\n"})
         self.assert_clean({"node/service/put.cc": "std::unordered_map<int, int> m;  // tidy: lookup only\n"})

@@ -1,5 +1,6 @@
 #include "node/core/table/own_replica.h"
 
+#include "common/base/check.h"
 #include "node/core/table/item/codec.h"
 
 namespace dynamo::table {
@@ -61,8 +62,10 @@ Result<Replicated> OwnReplica::StampOfWrite(const ReplicaTerms& terms, size_t it
   if (!old) return Fail(old.error());
   if (expires && *old) return Replicated{(*old)->time, (*old)->hash};
   const WallMicros earlier = *old ? (*old)->time : record_ ? record_->purged : 0;
-  return Replicated{OwnTimeFrom(std::max(view_->now(), earlier + 1), terms), ItemStamp::kHashOfDeletion,
-                    *old && (*old)->deleted};
+  const WallMicros time = OwnTimeFrom(std::max(view_->now(), earlier + 1), terms);
+  const bool may_overflow = std::max(view_->now(), earlier) > ItemStamp::kTimeMax;
+  DYNAMO_CHECK(time > earlier || may_overflow);  // Rule G1.
+  return Replicated{time, ItemStamp::kHashOfDeletion, *old && (*old)->deleted};
 }
 
 void OwnReplica::OnChange(const ItemChange& change, Origin origin) {
@@ -91,6 +94,7 @@ void OwnReplica::AddToOutbox(const ItemChange& change) {
   // Rule G8. The later half stays for the receivers that keep up.
   if (const uint64_t most = surroundings_->outbox_bytes_max; record_->end - record_->floor > most)
     record_->floor = record_->end - most / 2;
+  DYNAMO_CHECK(record_->end - record_->floor <= surroundings_->outbox_bytes_max);
   surroundings_->replica_news = {id_, record_->end};
 }
 
