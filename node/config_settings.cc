@@ -89,18 +89,6 @@ std::vector<Setting> MembershipSettings() {
              "DNS name and peer port of the seed nodes, as HOST:PORT. Every address of the name is a seed node"),
       Common("seeds-kubernetes", DYNAMO_FIELD(seeds_kubernetes),
              "Kubernetes Service of the seed nodes, as [NAMESPACE/]SERVICE. Every pod of the Service is a seed node"),
-      Advanced(
-          "seed-retry-min-ms", DYNAMO_FIELD(service.membership.seed_retry_min),
-          "Initial delay between attempts to reach a seed node, in milliseconds. The delay doubles with each attempt",
-          1, kMostMs),
-      Advanced("seed-retry-max-ms", DYNAMO_FIELD(service.membership.seed_retry_max),
-               "Maximum delay between attempts to reach a seed node, in milliseconds", 1, kMostMs),
-      Advanced("gossip-interval-ms", DYNAMO_FIELD(service.membership.gossip_interval),
-               "Time between gossip exchanges with a random node, in milliseconds", 1, kMostMs),
-      Advanced("gossip-timeout-ms", DYNAMO_FIELD(service.membership.gossip_timeout),
-               "Timeout of a gossip exchange, in milliseconds", 1, kMostMs),
-      Advanced("create-timeout-ms", DYNAMO_FIELD(service.membership.create_timeout),
-               "Timeout for creating a cluster, in milliseconds", 1, kMostMs),
       Advanced("probe-interval-ms", DYNAMO_FIELD(service.membership.failure_detector.probe_interval),
                "Time between probes of the failure detector, in milliseconds", 1, kMostMs),
       Advanced(
@@ -129,10 +117,6 @@ std::vector<Setting> ResourceSettings() {
              "else a quarter of the "
              "host's memory",
              0, uint64_t{1} << 50),
-      Advanced(
-          "clock-cache-entries", DYNAMO_FIELD(service.vclock_cache_entries),
-          "Number of version vectors that each shard caches. The default grows with the memory budget, up to 1048576",
-          0, uint64_t{1} << 32),
       Common("background-bytes-per-second-min", DYNAMO_FIELD(service.background_bytes_per_second_min),
              "Minimum rate of transfers, backups, restores and manual repairs under client load, in bytes per second "
              "for the whole node. The minimum of each shard is at least 4 MiB/s"),
@@ -159,10 +143,6 @@ std::vector<Setting> RequestSettings() {
                "Maximum timeout that a client request may set, in milliseconds", 1, kMostMs),
       Advanced("replica-timeout-ms", DYNAMO_FIELD(service.replica_timeout),
                "Time to wait for a replica before a fallback node is asked instead, in milliseconds", 1, kMostMs),
-      Advanced("hedge-after-min-ms", DYNAMO_FIELD(service.hedge_after_min),
-               "Minimum delay before a slow read is also sent to a second replica, in milliseconds. If the 95th "
-               "percentile of recent read latencies is longer, that percentile is the delay",
-               0, kMostMs),
       Advanced("requests-in-flight-max", DYNAMO_FIELD(service.requests_in_flight_max),
                "Maximum number of requests in progress per shard; further requests are rejected with an overload error",
                1, 10'000'000),
@@ -219,10 +199,6 @@ std::vector<Setting> ReapSettings() {
                "Minimum age of a tombstone before its removal, in milliseconds. A low value does not make deleted "
                "objects reappear",
                0, kMostMs),
-      Advanced("reap-clock-entries-max", DYNAMO_FIELD(service.reap_vclock_entries_max),
-               "Maximum number of entries of a version vector; longer version vectors are pruned", 1, 1'000'000),
-      Advanced("reap-bytes-per-second", DYNAMO_FIELD(service.reap_bytes_per_second),
-               "Maximum rate at which each shard reads data to find tombstones, in bytes per second; 0: unlimited"),
   };
 }
 
@@ -257,9 +233,6 @@ std::vector<Setting> SiteSettings() {
           "site-member-wait-ms", DYNAMO_FIELD(service.site_member_wait),
           "Time after which comparisons bring other sites what a silent member may have left unsent, in milliseconds",
           1000, kMostMs),
-      Advanced("site-compare-interval-ms", DYNAMO_FIELD(service.site_compare_interval),
-               "Time between comparisons with other sites while nothing is known to be missing, in milliseconds", 1000,
-               kMostMs),
   };
 }
 
@@ -344,6 +317,38 @@ std::vector<Setting> SecuritySettings() {
   };
 }
 
+std::vector<Setting> RareSettings() {
+  return {
+      Advanced(
+          "seed-retry-min-ms", DYNAMO_FIELD(service.membership.seed_retry_min),
+          "Initial delay between attempts to reach a seed node, in milliseconds. The delay doubles with each attempt",
+          1, kMostMs),
+      Advanced("seed-retry-max-ms", DYNAMO_FIELD(service.membership.seed_retry_max),
+               "Maximum delay between attempts to reach a seed node, in milliseconds", 1, kMostMs),
+      Advanced("gossip-interval-ms", DYNAMO_FIELD(service.membership.gossip_interval),
+               "Time between gossip exchanges with a random node, in milliseconds", 1, kMostMs),
+      Advanced("gossip-timeout-ms", DYNAMO_FIELD(service.membership.gossip_timeout),
+               "Timeout of a gossip exchange, in milliseconds", 1, kMostMs),
+      Advanced("create-timeout-ms", DYNAMO_FIELD(service.membership.create_timeout),
+               "Timeout for creating a cluster, in milliseconds", 1, kMostMs),
+      Advanced(
+          "clock-cache-entries", DYNAMO_FIELD(service.vclock_cache_entries),
+          "Number of version vectors that each shard caches. The default grows with the memory budget, up to 1048576",
+          0, uint64_t{1} << 32),
+      Advanced("hedge-after-min-ms", DYNAMO_FIELD(service.hedge_after_min),
+               "Minimum delay before a slow read is also sent to a second replica, in milliseconds. If the 95th "
+               "percentile of recent read latencies is longer, that percentile is the delay",
+               0, kMostMs),
+      Advanced("reap-clock-entries-max", DYNAMO_FIELD(service.reap_vclock_entries_max),
+               "Maximum number of entries of a version vector; longer version vectors are pruned", 1, 1'000'000),
+      Advanced("reap-bytes-per-second", DYNAMO_FIELD(service.reap_bytes_per_second),
+               "Maximum rate at which each shard reads data to find tombstones, in bytes per second; 0: unlimited"),
+      Advanced("site-compare-interval-ms", DYNAMO_FIELD(service.site_compare_interval),
+               "Time between comparisons with other sites while nothing is known to be missing, in milliseconds", 1000,
+               kMostMs),
+  };
+}
+
 #undef DYNAMO_FIELD
 
 std::vector<Setting> MakeSettings() {
@@ -367,6 +372,7 @@ std::vector<Setting> MakeSettings() {
   add("Sites", SiteSettings());
   add("Backups", BackupSettings());
   add("Security", SecuritySettings());
+  add("Rarely needed", RareSettings());
   return all;
 }
 

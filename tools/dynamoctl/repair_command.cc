@@ -68,7 +68,7 @@ Status Repair(const Settings& settings, const RepairArguments& arguments) {
                                                   ? "owners were down or did not respond; repeat it when dynamoctl "
                                                     "members shows all of them as alive"
                                                   : "see anti_entropy_repaired and storage_table_damaged in the log "
-                                                    "of the node; its next start drops damaged tables"));
+                                                    "of the node; its next start drops damaged SST files"));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/base/error_phrases.h"
 #include "common/base/text.h"
 #include "node/core/replication/quorum.h"
 #include "node/core/topology/ns_in_use.h"
@@ -203,10 +204,9 @@ Async<Status> BackupCreation::CheckFolder() {
   }
   if (!folder) co_return Fail(folder.error());
   if (folder->cluster() != manifest_.cluster() && !progress_->job.share) {
-    co_return Fail(Errc::kWrongCluster, progress_->job.url +
-                                            " has backups of another cluster, perhaps unfinished or deleted ones: use "
-                                            "another folder, or allow clusters to "
-                                            "share this one (--share)");
+    co_return Fail(Errc::kWrongCluster, fmt::format("{} has backups of another cluster, perhaps unfinished or deleted "
+                                                    "ones: use another folder, or allow clusters to share this one {}",
+                                                    progress_->job.url, phrase::kShareOption));
   }
   co_return Status{};
 }

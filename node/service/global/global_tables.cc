@@ -1,5 +1,6 @@
 #include "node/service/global/global_tables.h"
 
+#include "common/base/error_phrases.h"
 #include "node/protocol/protocol_versions.h"
 #include "node/service/global/partition_replica.h"
 #include "node/service/global/replica_changes.h"
@@ -91,7 +92,7 @@ Async<Result<peer::SiteTableReply>> GlobalTables::ServeSite(std::string site, By
 Async<Result<peer::LagReport::Replicas>> GlobalTables::SurveyAll() {
   GlobalContext& context = parts_->context;
   if (!context.calls->HasMajority(kCatalogPartition))
-    co_return Fail(Errc::kUnavailable, "no majority of the owners of the catalog is up");
+    co_return Fail(Errc::kUnavailable, fmt::format("{} of the catalog is up", phrase::kNoMajority));
   if (Status read = co_await context.Refresh(); !read) co_return Fail(std::move(read.error()));
   const std::vector<TablePtr> tables = context.CopyOfAll();
   const std::vector<ReplicaProgress> progress = co_await Survey(context.calls, tables);

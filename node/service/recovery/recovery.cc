@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/error_phrases.h"
 #include "common/base/text.h"
 #include "node/env/async/awaited.h"
 #include "node/service/backup/restored_tables.h"
@@ -159,9 +160,9 @@ Async<Status> Recovery::ClaimFolder(LogSettings settings) {
   if (there && there->is_own) co_return Status{};
   if (there && !settings.take_over) {
     co_return Fail(Errc::kWrongCluster,
-                   settings.url +
-                       " has the log of another cluster: use another folder or, if that "
-                       "cluster is gone, restore its tables and then take its log over (--take-over)");
+                   fmt::format("{} has the log of another cluster: use another folder or, if that cluster is gone, "
+                               "restore its tables and then take its log over ({})",
+                               settings.url, phrase::kTakeOverOption));
   }
   if (!there && there.error().code != Errc::kNotFound) co_return Fail(there.error());
   if (there) {
