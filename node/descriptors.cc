@@ -35,7 +35,7 @@ std::unique_ptr<ConnectionLimiters> MakeConnectionLimiters(size_t shards, const 
   // Allocated once and never moved, since connections point to the limiters.
   std::unique_ptr<ConnectionLimiters> limiters(
       new ConnectionLimiters{{"admin", BoundsOfAdmins(limit, others, sizing.admins_max), log},
-                             {sizing.client_connection_bytes, kBytesOfAConnection, kBytesOfTls}});
+                             {sizing.client_connection_bytes, kConnectionBytes, kBytesOfTls}});
   for (const ClientProtocol& protocol : ClientProtocols()) {
     limiters->clients.emplace_back(std::string(protocol.name), BoundsOfClients(limit, others, 0, shards), log,
                                    &limiters->of_clients);

@@ -404,7 +404,7 @@ void Node::PollMetrics() {
     const NodeService::ShardBytes bytes = service_->BytesOf(index);
     ShardThread& shard = *shards_[index];
     const size_t handshakes = shard.transport().handshakes() + (site_listener_ ? shard.from_sites().handshakes() : 0);
-    memory_->metrics.SetOfShard(index, {.handshakes = handshakes * kBytesOfAHandshake,
+    memory_->metrics.SetOfShard(index, {.handshakes = handshakes * kHandshakeBytes,
                                         .object_caches = bytes.object_cache,
                                         .site_queues = bytes.site_queues});
   };

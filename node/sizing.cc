@@ -23,8 +23,8 @@ size_t VclockCacheEntries(size_t of_setting, uint64_t bytes) {
 ServiceConfig FitService(ServiceConfig service, uint64_t budget, uint64_t given, uint32_t shards) {
   service.vclock_cache_entries = VclockCacheEntries(service.vclock_cache_entries, budget / 32 / shards);
   service.object_cache_bytes = given / 16 / shards;
-  constexpr uint64_t kBytesOfAHintedKey = 64;
-  service.hinted_keys_max = budget / 16 / shards / kBytesOfAHintedKey;
+  constexpr uint64_t kHintedKeyBytes = 64;
+  service.hinted_keys_max = budget / 16 / shards / kHintedKeyBytes;
   service.site_queue_bytes_max = std::min(service.site_queue_bytes_max, budget / 32);
   service.object_bytes_of_setting = service.object_bytes_max;
   service.object_bytes_max = std::min<uint64_t>(service.object_bytes_max, LargestValueIn(budget));
@@ -46,9 +46,9 @@ uint32_t ShardCount(const NodeConfig& config, uint32_t cores) {
 }
 
 int ReaderThreads(uint64_t budget_bytes, uint32_t cores) {
-  constexpr uint64_t kReadersOfACore = 4, kBudgetOfAReader = 32 * kMebibyte;
+  constexpr uint64_t kReadersPerCore = 4, kBudgetOfAReader = 32 * kMebibyte;
   const uint64_t of_budget = std::clamp<uint64_t>(budget_bytes / kBudgetOfAReader, 8, 64);
-  return static_cast<int>(std::min(kReadersOfACore * cores, of_budget));
+  return static_cast<int>(std::min(kReadersPerCore * cores, of_budget));
 }
 
 uint64_t MemoryBudget(const NodeConfig& config) {
@@ -64,10 +64,10 @@ Sizing::Sizing(const NodeConfig& config)
       store(StoreMemory::FitInto(MemoryBudget(config), shards)),
       service(FitService(config.service, budget_bytes, MemoryBudget(config), shards)),
       client_connection_bytes(budget_bytes / 8),
-      bytes_of_an_admin(kBytesOfAConnection + (config.tls_admin.mode == TlsMode::kOff ? 0 : kBytesOfTls)),
+      bytes_of_an_admin(kConnectionBytes + (config.tls_admin.mode == TlsMode::kOff ? 0 : kBytesOfTls)),
       // Apart from those of clients, since a probe that fails gets the node restarted.
       admins_max(budget_bytes / 64 / bytes_of_an_admin),
-      handshakes_max(std::clamp<size_t>(budget_bytes / 64 / shards / kBytesOfAHandshake, 8, 1024)),
+      handshakes_max(std::clamp<size_t>(budget_bytes / 64 / shards / kHandshakeBytes, 8, 1024)),
       client_transfer_bytes(budget_bytes / 16),
       admin_transfer_bytes(budget_bytes / 64),
       header_fields_max(std::min<size_t>(budget_bytes / (256 * kKibibyte), 16384)),
@@ -77,7 +77,7 @@ Sizing::Sizing(const NodeConfig& config)
       queue_bytes(std::min(budget_bytes / 16, 64 * kMebibyte)) {
   shares.margin = kProgramBytes + budget_bytes / 100 * (100 - Headroom::kHighestCeiling);
   shares.connections = budget_bytes / 8 + budget_bytes / 64;
-  shares.handshakes = 2 * kBytesOfAHandshake * shards * handshakes_max;
+  shares.handshakes = 2 * kHandshakeBytes * shards * handshakes_max;
   shares.small_requests = client_transfer_bytes + admin_transfer_bytes;
   shares.object_caches =
       shards * (service.object_cache_bytes + service.vclock_cache_entries * ObjectCache::kEntryBytes);

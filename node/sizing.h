@@ -14,9 +14,9 @@ namespace dynamo {
 
 // A lower budget only makes the caches and write buffers smaller.
 inline constexpr uint64_t kMemoryBudgetMin = 128u << 20;
-inline constexpr uint64_t kBytesOfAHandshake = 256u << 10;
+inline constexpr uint64_t kHandshakeBytes = 256u << 10;
 // With a small request, and what the kernel has for a socket.
-inline constexpr uint64_t kBytesOfAConnection = 32u << 10;
+inline constexpr uint64_t kConnectionBytes = 32u << 10;
 // In addition: four buffers of a record each, and a session.
 inline constexpr uint64_t kBytesOfTls = 80u << 10;
 

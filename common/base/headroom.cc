@@ -17,9 +17,9 @@ struct Ceilings {
 };
 // The gap between the two kinds has room for a message with the largest value.
 constexpr Ceilings kOfNewWork{65, 76}, kOfBegunWork{82, Headroom::kHighestCeiling};
-// An idle node has shrunk its caches. A promise that its ceiling leaves no room for may go up to kCeilingOfALoner.
+// An idle node has shrunk its caches. A reservation that its ceiling leaves no room for may go up to kCeilingOfALoner.
 constexpr uint64_t kUseOfAnIdleNode = 35, kEverFitsMax = 60, kCeilingOfALoner = 90, kExhaustedAbove = 92;
-constexpr uint64_t kSmallPromisesInBudget = 256;
+constexpr uint64_t kSmallReservationsInBudget = 256;
 // A measurement takes some microseconds.
 constexpr uint64_t kPromisedBytesPerMeasurement = 1u << 20;
 constexpr size_t kRanks = static_cast<size_t>(Headroom::Rank::kMessages) + 1;
@@ -30,12 +30,12 @@ struct Headroom::State {
   State(uint64_t budget, Hooks given) : budget_bytes(budget), hooks(std::move(given)) {}
 
   uint64_t Percent(uint64_t percent) const { return budget_bytes / 100 * percent; }
-  bool IsLarge(uint64_t bytes) const { return bytes > budget_bytes / kSmallPromisesInBudget; }
+  bool IsLarge(uint64_t bytes) const { return bytes > budget_bytes / kSmallReservationsInBudget; }
   void Count(size_t rank, uint64_t bytes, int64_t sign) {
     promised.at(rank) += static_cast<uint64_t>(sign) * bytes;
     if (IsLarge(bytes)) large_promises.at(rank) += sign;
   }
-  // The use up to which `own` can become a promise of `bytes`; nullopt: other promises leave none.
+  // The use up to which `own` can become a reservation of `bytes`; nullopt: other reservations leave none.
   std::optional<uint64_t> UseMax(size_t rank, uint64_t own, uint64_t bytes, uint64_t ceiling) const {
     const bool is_first = IsLarge(bytes) && large_promises.at(rank) == (IsLarge(own) ? 1 : 0);
     const uint64_t all = std::accumulate(promised.begin() + (is_first ? rank : 0), promised.end(), bytes) - own;
@@ -51,7 +51,7 @@ struct Headroom::State {
   uint64_t asked_since_measurement = 0;
 };
 
-void Headroom::Promise::End() {
+void Headroom::Reservation::End() {
   const std::lock_guard lock(state_->mutex);
   state_->Count(static_cast<size_t>(rank_), bytes_, -1);
 }
@@ -61,7 +61,7 @@ Headroom::Headroom(uint64_t budget_bytes, Hooks hooks)
   Measure();
 }
 
-bool Headroom::Grow(Promise* promise, Rank rank, uint64_t bytes) const {
+bool Headroom::Grow(Reservation* reservation, Rank rank, uint64_t bytes) const {
   if (state_ == nullptr) return true;
   State& state = *state_;
   const Ceilings ceilings = rank >= Rank::kMerges ? kOfBegunWork : kOfNewWork;
@@ -69,7 +69,7 @@ bool Headroom::Grow(Promise* promise, Rank rank, uint64_t bytes) const {
   const uint64_t ceiling = std::clamp(bytes + state.Percent(kUseOfAnIdleNode),
                                       state.Percent(state.IsLarge(bytes) ? ceilings.large : ceilings.small),
                                       state.Percent(kCeilingOfALoner));
-  const uint64_t own = promise->state_ == nullptr ? 0 : promise->bytes_;
+  const uint64_t own = reservation->state_ == nullptr ? 0 : reservation->bytes_;
   if (bytes <= own) return true;
   const auto index = static_cast<size_t>(rank);
   for (bool has_freed = false;; has_freed = true) {
@@ -81,15 +81,15 @@ bool Headroom::Grow(Promise* promise, Rank rank, uint64_t bytes) const {
       state.asked_since_measurement = 0;
       Measure();
     }
-    // What the holder has allocated so far is part of the use and of its promise.
-    const uint64_t used = state.used_bytes, allocated = std::min(own, used - std::min(used, promise->use_before_));
+    // What the holder has allocated so far is part of the use and of its reservation.
+    const uint64_t used = state.used_bytes, allocated = std::min(own, used - std::min(used, reservation->use_before_));
     if (used - allocated <= *use_max) {
-      if (own == 0) promise->use_before_ = used;
-      state.Count(static_cast<size_t>(promise->rank_), own, -1);
+      if (own == 0) reservation->use_before_ = used;
+      state.Count(static_cast<size_t>(reservation->rank_), own, -1);
       state.Count(index, bytes, 1);
-      promise->state_ = state_;
-      promise->bytes_ = bytes;
-      promise->rank_ = rank;
+      reservation->state_ = state_;
+      reservation->bytes_ = bytes;
+      reservation->rank_ = rank;
       return true;
     }
     lock.unlock();
@@ -98,9 +98,9 @@ bool Headroom::Grow(Promise* promise, Rank rank, uint64_t bytes) const {
   }
 }
 
-std::optional<Headroom::Promise> Headroom::TryPromise(Rank rank, uint64_t bytes) const {
-  Promise promise;
-  return Grow(&promise, rank, bytes) ? std::optional(std::move(promise)) : std::nullopt;
+std::optional<Headroom::Reservation> Headroom::TryReserve(Rank rank, uint64_t bytes) const {
+  Reservation reservation;
+  return Grow(&reservation, rank, bytes) ? std::optional(std::move(reservation)) : std::nullopt;
 }
 
 Status Headroom::CheckEverFits(uint64_t bytes) const {

@@ -14,15 +14,15 @@
 
 namespace dynamo {
 
-// Work asks for a promise of the memory that it is about to allocate. It gets one if the measured use and all promises
-// stay below a ceiling. Small promises have higher ceilings than large ones, and work that has begun has higher ones
-// than new work. Thread-safe. A copy stands for the same memory.
+// Work asks for a reservation of the memory that it is about to allocate. It gets one if the measured use and all
+// reservations stay below a ceiling. Small reservations have higher ceilings than large ones, and work that has begun
+// has higher ones than new work. Thread-safe. A copy stands for the same memory.
 class Headroom {
   struct State;
 
  public:
-  // The holder of a promise waits only for later ranks, here or at another node. The first large promise of a rank
-  // ignores those of earlier ranks, which may be for the same value: so each rank can always go on.
+  // The holder of a reservation waits only for later ranks, here or at another node. The first large reservation of a
+  // rank ignores those of earlier ranks, which may be for the same value: so each rank can always go on.
   enum class Rank : uint8_t {
     kScans,     // Stored values that background work reads.
     kRequests,  // The bodies of requests, and what other nodes answer to them.
@@ -31,7 +31,7 @@ class Headroom {
     kReads,     // A stored value that a request or a peer needs.
     kMessages,  // Messages from other nodes, while they arrive.
   };
-  // In percent of the budget. Only a promise of more than half of the budget takes the use above it.
+  // In percent of the budget. Only a reservation of more than half of the budget takes the use above it.
   static constexpr uint64_t kHighestCeiling = 85;
   static constexpr std::chrono::milliseconds kAskAgainAfter{10};
 
@@ -42,19 +42,19 @@ class Headroom {
   };
 
   // Holds its bytes until it is destroyed.
-  class Promise {
+  class Reservation {
    public:
-    Promise() = default;
-    Promise(Promise&& other) noexcept = default;
-    Promise& operator=(Promise&& other) noexcept {
-      const Promise before(std::move(*this));
+    Reservation() = default;
+    Reservation(Reservation&& other) noexcept = default;
+    Reservation& operator=(Reservation&& other) noexcept {
+      const Reservation before(std::move(*this));
       state_ = std::move(other.state_);
       bytes_ = other.bytes_;
       use_before_ = other.use_before_;
       rank_ = other.rank_;
       return *this;
     }
-    ~Promise() {
+    ~Reservation() {
       if (state_ != nullptr) End();
     }
 
@@ -72,10 +72,10 @@ class Headroom {
   Headroom() = default;
   Headroom(uint64_t budget_bytes, Hooks hooks);
 
-  // Makes `promise` one of `bytes`, if that is more. False: not now. What is larger than its rank can ever get needs
-  // only a node that is otherwise idle.
-  bool Grow(Promise* promise, Rank rank, uint64_t bytes) const;
-  std::optional<Promise> TryPromise(Rank rank, uint64_t bytes) const;
+  // Makes `reservation` one of `bytes`, if that is more. False: not now. What is larger than its rank can ever get
+  // needs only a node that is otherwise idle.
+  bool Grow(Reservation* reservation, Rank rank, uint64_t bytes) const;
+  std::optional<Reservation> TryReserve(Rank rank, uint64_t bytes) const;
   // kTooLarge, with the budget that it needs: not even an idle node has so much.
   Status CheckEverFits(uint64_t bytes) const;
 
@@ -83,7 +83,7 @@ class Headroom {
   uint64_t Measure() const;
   // Large values of clients have to wait.
   bool is_short() const;
-  // Something that has no promise has taken the use near the budget.
+  // Something that has no reservation has taken the use near the budget.
   bool is_exhausted() const;
   uint64_t promised_bytes() const;
 

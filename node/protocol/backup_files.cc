@@ -38,7 +38,7 @@ bool ListsFit(const peer::BackupIndex& index) {
 std::vector<bool> ReusablePacks(const peer::BackupIndex& index, size_t pack_bytes) {
   const auto is_small = [&](const peer::BackupPack& pack) { return pack.bytes() < pack_bytes / 2; };
   const bool merge =
-      std::count_if(index.packs().begin(), index.packs().end(), is_small) > BackupTreeWriter::kSmallPacksMax;
+      std::count_if(index.packs().begin(), index.packs().end(), is_small) > BackupPartWriter::kSmallPacksMax;
   std::vector<bool> reusable;
   for (const peer::BackupPack& pack : index.packs()) {
     reusable.push_back(pack.bytes_used() >= pack.bytes() / 2 && !(merge && is_small(pack)));
@@ -118,20 +118,20 @@ Result<std::vector<std::string_view>> SplitIntoBlocks(std::string_view stored) {
   return blocks;
 }
 
-BackupTreeWriter::BackupTreeWriter(std::string name, peer::BackupIndex earlier, BackupSizes sizes)
+BackupPartWriter::BackupPartWriter(std::string name, peer::BackupIndex earlier, BackupSizes sizes)
     : name_(std::move(name)), sizes_(sizes) {
   if (!ListsFit(earlier)) return;
   earlier_ = std::move(earlier);
   reusable_ = ReusablePacks(earlier_, sizes_.pack_bytes);
 }
 
-uint32_t BackupTreeWriter::AddBlock(const peer::BackupBlock& block) {
+uint32_t BackupPartWriter::AddBlock(const peer::BackupBlock& block) {
   *index_.add_blocks() = block;
   used_.push_back(0);
   return static_cast<uint32_t>(index_.blocks_size() - 1);
 }
 
-void BackupTreeWriter::AddEntry(const Hash128& position, const Hash128& digest, uint32_t block, uint32_t record,
+void BackupPartWriter::AddEntry(const Hash128& position, const Hash128& digest, uint32_t block, uint32_t record,
                                 uint32_t bytes) {
   index_.add_positions(position.high);
   index_.add_digests(digest.high);
@@ -142,7 +142,7 @@ void BackupTreeWriter::AddEntry(const Hash128& position, const Hash128& digest, 
   bytes_ += bytes;
 }
 
-uint32_t BackupTreeWriter::BlockOfEarlier(uint32_t block) {
+uint32_t BackupPartWriter::BlockOfEarlier(uint32_t block) {
   const auto known = reused_blocks_.find(block);
   if (known != reused_blocks_.end()) return known->second;
   peer::BackupBlock copy = earlier_.blocks(static_cast<int>(block));
@@ -152,7 +152,7 @@ uint32_t BackupTreeWriter::BlockOfEarlier(uint32_t block) {
   return reused_blocks_[block] = AddBlock(copy);
 }
 
-bool BackupTreeWriter::Reuse(const Hash128& position, const Hash128& digest) {
+bool BackupPartWriter::Reuse(const Hash128& position, const Hash128& digest) {
   const int objects = earlier_.positions_size();
   while (next_ < objects && earlier_.positions(next_) < position.high) ++next_;
   // Several objects may have the same high half.
@@ -166,7 +166,7 @@ bool BackupTreeWriter::Reuse(const Hash128& position, const Hash128& digest) {
   return false;
 }
 
-void BackupTreeWriter::Add(const Hash128& position, const Hash128& digest, peer::BackupRecord record) {
+void BackupPartWriter::Add(const Hash128& position, const Hash128& digest, peer::BackupRecord record) {
   const size_t bytes = record.ByteSizeLong();
   if (records_bytes_ + bytes > sizes_.block_bytes) EndBlock();
   if (records_.records_size() == 0) block_ = AddBlock({});
@@ -178,7 +178,7 @@ void BackupTreeWriter::Add(const Hash128& position, const Hash128& digest, peer:
   if (pack_.size() >= sizes_.pack_bytes) EndPack();
 }
 
-void BackupTreeWriter::EndBlock() {
+void BackupPartWriter::EndBlock() {
   if (records_.records_size() == 0) return;
   Bytes plain = Serialized(std::exchange(records_, {}));
   const Bytes stored = BlockOf(std::move(plain));
@@ -196,7 +196,7 @@ void BackupTreeWriter::EndBlock() {
   records_bytes_ = 0;
 }
 
-void BackupTreeWriter::EndPack() {
+void BackupPartWriter::EndPack() {
   if (pack_.empty()) return;
   peer::BackupPack* pack = index_.mutable_packs(own_pack_);
   pack->set_bytes(pack_.size());
@@ -204,9 +204,9 @@ void BackupTreeWriter::EndPack() {
   complete_.push_back({pack->name(), std::exchange(pack_, {})});
 }
 
-std::vector<BackupTreeWriter::File> BackupTreeWriter::TakePacks() { return std::exchange(complete_, {}); }
+std::vector<BackupPartWriter::File> BackupPartWriter::TakePacks() { return std::exchange(complete_, {}); }
 
-void BackupTreeWriter::CountBytesUsed() {
+void BackupPartWriter::CountBytesUsed() {
   for (peer::BackupPack& pack : *index_.mutable_packs()) pack.set_bytes_used(0);
   for (int i = 0; i < index_.blocks_size(); ++i) {
     const peer::BackupBlock& block = index_.blocks(i);
@@ -215,13 +215,13 @@ void BackupTreeWriter::CountBytesUsed() {
   }
 }
 
-Result<std::vector<BackupTreeWriter::File>> BackupTreeWriter::Finish(peer::BackedUpTree* tree) {
+Result<std::vector<BackupPartWriter::File>> BackupPartWriter::Finish(peer::BackedUpPart* part) {
   EndBlock();
   EndPack();
   CountBytesUsed();
-  tree->set_objects(static_cast<uint64_t>(index_.positions_size()));
-  tree->set_bytes(bytes_);
-  *tree->mutable_packs() = index_.packs();
+  part->set_objects(static_cast<uint64_t>(index_.positions_size()));
+  part->set_bytes(bytes_);
+  *part->mutable_packs() = index_.packs();
   if (index_.positions_size() == 0) return std::vector<File>();
   if (index_.ByteSizeLong() > kBackupMessageBytesMax) {
     return Fail(Errc::kTooLarge,
@@ -232,8 +232,8 @@ Result<std::vector<BackupTreeWriter::File>> BackupTreeWriter::Finish(peer::Backe
   std::vector<File> files = TakePacks();
   files.push_back({"indexes/" + name_, EncodeBackupBlock(index_)});
   bytes_written_ += files.back().content.size();
-  tree->set_index(files.back().name);
-  tree->set_bytes_written(bytes_written_);
+  part->set_index(files.back().name);
+  part->set_bytes_written(bytes_written_);
   return files;
 }
 
@@ -299,9 +299,9 @@ std::vector<std::string> FilesOfThisFolder(std::vector<std::string> listed) {
 
 void FilesInUse::Add(const peer::BackupManifest& manifest) {
   backups.insert(manifest.id());
-  for (const peer::BackedUpTree& tree : manifest.trees()) {
-    files.insert(tree.index());
-    for (const peer::BackupPack& pack : tree.packs()) files.insert(pack.name());
+  for (const peer::BackedUpPart& part : manifest.parts()) {
+    files.insert(part.index());
+    for (const peer::BackupPack& pack : part.packs()) files.insert(pack.name());
   }
   for (const peer::ChangesFile& file : manifest.cut().files()) files.insert(file.name());
 }

@@ -41,13 +41,13 @@ struct BackupSizes {
   size_t block_bytes = 64u << 10;  // Before compression.
 };
 
-// Splits the objects of one tree into packs, and indexes them. Objects that an earlier backup has are not written
+// Splits the objects of one part into packs, and indexes them. Objects that an earlier backup has are not written
 // again, except from packs that are mostly unused or of which there are too many small ones.
-class BackupTreeWriter {
+class BackupPartWriter {
  public:
-  // `name`: "ID/PARTITION-N-X". `earlier`: the tree's index in an earlier backup; may be empty. If its lists do not
+  // `name`: "ID/PARTITION-N-X". `earlier`: the part's index in an earlier backup; may be empty. If its lists do not
   // fit together, all objects are written again. An object larger than a pack or block has one of its own.
-  BackupTreeWriter(std::string name, peer::BackupIndex earlier, BackupSizes sizes = {});
+  BackupPartWriter(std::string name, peer::BackupIndex earlier, BackupSizes sizes = {});
 
   // Whether the object is in the earlier backup: if so it is in this one, too, and must not be added.
   bool Reuse(const Hash128& position, const Hash128& digest);
@@ -60,9 +60,9 @@ class BackupTreeWriter {
   };
   // Packs that are complete. Write them before the index.
   std::vector<File> TakePacks();
-  // Ends the tree. Returns the last packs and then the index, and fills in what the manifest says of them; no files if
+  // Ends the part. Returns the last packs and then the index, and fills in what the manifest says of them; no files if
   // there are no objects. kTooLarge: more objects than an index can list, about 90 million.
-  Result<std::vector<File>> Finish(peer::BackedUpTree* tree);
+  Result<std::vector<File>> Finish(peer::BackedUpPart* part);
 
   static constexpr int kSmallPacksMax = 32;  // Of less than half the size.
 

@@ -53,7 +53,7 @@ std::string NewBaseId(uint64_t first_round, uint64_t random) {
 }
 
 std::string RoundFileOf(std::string_view kind, uint64_t round, uint64_t random) {
-  return LogFolderOf(kind, round / kRoundsOfAFolder) + '/' + NewBaseId(round, random);
+  return LogFolderOf(kind, round / kRoundsPerFolder) + '/' + NewBaseId(round, random);
 }
 
 std::optional<uint64_t> RoundInName(std::string_view name) {
@@ -114,14 +114,14 @@ const peer::LogBase* BaseFor(const peer::LogState& state, const peer::LogPin& pi
 }
 
 bool NeedsBase(const peer::LogState& state, WallMicros now, Duration day) {
-  constexpr uint64_t kLogBytesMin = 256u << 20, kBasesOfADayMax = 24;
+  constexpr uint64_t kLogBytesMin = 256u << 20, kBasesPerDayMax = 24;
   if (!state.has_begun() || state.has_new_base()) return false;
   if (!IsCurrent(state)) return true;
   const auto of_day = static_cast<WallMicros>(day.count());
   const peer::LogBase& last = *state.bases().rbegin();
   const WallMicros age = std::max(now, last.time_us()) - std::min(now, last.time_us());
   return age >= of_day ||
-         (age >= of_day / kBasesOfADayMax && state.bytes_since_base() > std::max(kLogBytesMin, last.bytes()));
+         (age >= of_day / kBasesPerDayMax && state.bytes_since_base() > std::max(kLogBytesMin, last.bytes()));
 }
 
 bool NeedsFullBase(const peer::LogState& state, WallMicros now, Duration day) {
@@ -159,9 +159,9 @@ bool Retain(int expired, const std::set<std::string>& needed, peer::LogState* st
 }
 
 bool IsFolderNeeded(const peer::LogState& state, uint64_t folder) {
-  if (state.bases().empty() || folder >= state.bases().rbegin()->first_round() / kRoundsOfAFolder) return true;
+  if (state.bases().empty() || folder >= state.bases().rbegin()->first_round() / kRoundsPerFolder) return true;
   return std::any_of(state.bases().begin(), state.bases().end(), [folder](const peer::LogBase& base) {
-    return base.first_round() / kRoundsOfAFolder <= folder && folder <= base.last_round() / kRoundsOfAFolder;
+    return base.first_round() / kRoundsPerFolder <= folder && folder <= base.last_round() / kRoundsPerFolder;
   });
 }
 
@@ -178,13 +178,13 @@ CutExtension::CutExtension(const peer::LogBase& base, peer::TableCut cut, uint64
 
 void CutExtension::Add(const peer::LogRound& round) {
   if (round.reader() != reader_) return;
-  for (const peer::FeedPiece& piece : round.pieces()) {
-    if (piece.partition() >= closed_.size()) continue;
-    const auto partition = static_cast<int>(piece.partition());
+  for (const peer::FeedSegment& segment : round.segments()) {
+    if (segment.partition() >= closed_.size()) continue;
+    const auto partition = static_cast<int>(segment.partition());
     // Only the round of a former leader leaves a gap that later rounds fill.
-    if (piece.after() > cut_.versions(partition)) continue;
-    cut_.set_versions(partition, std::max(cut_.versions(partition), piece.through()));
-    closed_[piece.partition()] = std::max(closed_[piece.partition()], piece.closed());
+    if (segment.after() > cut_.versions(partition)) continue;
+    cut_.set_versions(partition, std::max(cut_.versions(partition), segment.through()));
+    closed_[segment.partition()] = std::max(closed_[segment.partition()], segment.closed());
   }
   for (const peer::ChangesFile& file : round.files()) {
     if (file.highest() <= base_stamp_) continue;

@@ -3,7 +3,7 @@
 // and
 //
 //   changes/F/ROUND-X-1    BackupRecords with changes, one block after another; X is random
-//   rounds/F/ROUND-X       a LogRound; F is the same for kRoundsOfAFolder rounds, because a listing has no pages
+//   rounds/F/ROUND-X       a LogRound; F is the same for kRoundsPerFolder rounds, because a listing has no pages
 //   pins/ID                a LogPin
 #pragma once
 
@@ -19,7 +19,7 @@
 
 namespace dynamo {
 
-inline constexpr uint64_t kRoundsOfAFolder = 360;
+inline constexpr uint64_t kRoundsPerFolder = 360;
 
 // The backup folder of the log in `url`.
 std::string LogUrlOf(std::string_view url);

@@ -17,7 +17,7 @@ using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 using google::protobuf::io::CodedInputStream;
 
-constexpr size_t kCostOfAMessage = 512, kCostOfAField = 48, kCostOfAPackedByte = 16;
+constexpr size_t kMessageCost = 512, kFieldCost = 48, kCostPerPackedByte = 16;
 
 // The wire types of the Protocol Buffers encoding. Our messages have no groups.
 enum class WireType : uint8_t { kVarint = 0, kFixed64 = 1, kLengthDelimited = 2, kFixed32 = 5 };
@@ -53,8 +53,8 @@ Status CheckParsingCost(std::string_view request, size_t bytes_max) {
       const FieldDescriptor* field = type->FindFieldByNumber(static_cast<int>(tag >> 3));
       const Descriptor* inner = field == nullptr ? nullptr : field->message_type();
       if (inner != nullptr) left.emplace_back(content, inner);
-      cost += inner != nullptr ? kCostOfAMessage : kCostOfAField;
-      if (field != nullptr && field->is_packable()) cost += kCostOfAPackedByte * content.size();
+      cost += inner != nullptr ? kMessageCost : kFieldCost;
+      if (field != nullptr && field->is_packable()) cost += kCostPerPackedByte * content.size();
       if (cost > bytes_max) return Fail(Errc::kTooLarge, "the request has more parts than any node sends at once");
     }
   }

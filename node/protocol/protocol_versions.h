@@ -29,7 +29,7 @@ inline constexpr std::string_view kUpgradeStep =
     "bring every node to release 0.3.0 first, or stop all nodes of the older release and start this one on the same "
     "directories";
 
-// Release 0.4.0 and later ones answer BackupTreeCheck.
+// Release 0.4.0 and later ones answer BackupPartCheck.
 inline constexpr uint8_t kRelease040Version = 14;
 
 // Whether the topology has the bucket type of tables. An ordinary bucket type of that name does not count.

@@ -4,7 +4,7 @@
 
 namespace dynamo {
 
-LeaseRequest DecodeLeaseRequest(const peer::RestoreHold& hold) {
+LeaseRequest DecodeLeaseRequest(const peer::RestoreLease& hold) {
   LeaseRequest request{hold.run(), LeaseRequest::Query(), hold.stamp(), hold.wall_us()};
   if (hold.end()) {
     LeaseRequest::Release release;
@@ -20,8 +20,8 @@ LeaseRequest DecodeLeaseRequest(const peer::RestoreHold& hold) {
   return request;
 }
 
-peer::RestoreHold EncodeLeaseRequest(const LeaseRequest& request) {
-  peer::RestoreHold hold;
+peer::RestoreLease EncodeLeaseRequest(const LeaseRequest& request) {
+  peer::RestoreLease hold;
   hold.set_run(request.run);
   hold.set_stamp(request.stamp);
   hold.set_wall_us(request.wall_us);

@@ -1,4 +1,4 @@
-// What a member remembers of restores, and the five requests that the message RestoreHold encodes.
+// What a member remembers of restores, and the five requests that the message RestoreLease encodes.
 // docs/dev/backups.md has the rules.
 #pragma once
 
@@ -43,8 +43,8 @@ struct LeaseRequest {
   WallMicros wall_us = 0;  // When the run began. 0: now.
 };
 
-LeaseRequest DecodeLeaseRequest(const peer::RestoreHold& hold);
-peer::RestoreHold EncodeLeaseRequest(const LeaseRequest& request);
+LeaseRequest DecodeLeaseRequest(const peer::RestoreLease& hold);
+peer::RestoreLease EncodeLeaseRequest(const LeaseRequest& request);
 
 class RestoreLeases {
  public:

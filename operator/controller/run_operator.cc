@@ -33,7 +33,7 @@ constexpr Duration kBackoffMax = std::chrono::minutes(1);
 // A node or a backup storage that does not answer holds up one of them. One cluster thus delays only its own resources,
 // and it takes four clusters to delay all others. If the operator watches all namespaces, two clusters can delay their
 // namespace, and three namespaces all others.
-constexpr int kWorkersOfAKind = 8, kWorkersForANamespace = 3, kWorkersForACluster = 2;
+constexpr int kWorkersPerKind = 8, kWorkersForANamespace = 3, kWorkersForACluster = 2;
 // Timeouts for requests to the Lease. They must end within the 5 s between the end of this
 // leadership and the beginning of the next one.
 constexpr http::Timeouts kLeaseTimeouts{.connect = std::chrono::milliseconds(1000),
@@ -63,7 +63,7 @@ class Jobs {
             kube::WorkQueue::Options{resource.plural, std::chrono::milliseconds(5), kBackoffMax,
                                      namespace_.empty() ? kWorkersForANamespace : 0, kWorkersForACluster})),
         controller_(std::make_unique<kube::Controller>(reconciler_.get(), queue_.get(), log, metrics,
-                                                       kube::Controller::Options{resource.plural, kWorkersOfAKind})),
+                                                       kube::Controller::Options{resource.plural, kWorkersPerKind})),
         informer_(std::make_unique<kube::Informer>(
             client, log,  // With crd.install=false the API server may have the definitions of an older version.
             kube::Reflector::Options{
@@ -174,7 +174,7 @@ Result<kube::Manager::End> RunOperator(const RunOptions& options, const Logger& 
   kube::WorkQueue log_queue(&clock, &metrics,
                             {"backuplog", std::chrono::milliseconds(5), kBackoffMax,
                              options.watch_namespace.empty() ? kWorkersForANamespace : 0});
-  kube::Controller log_controller(&log_reconciler, &log_queue, log, &metrics, {"backuplog", kWorkersOfAKind});
+  kube::Controller log_controller(&log_reconciler, &log_queue, log, &metrics, {"backuplog", kWorkersPerKind});
 
   const Jobs restores(DynamoRestores(), options.watch_namespace, client->get(), log, &metrics, &clock,
                       std::make_unique<JobReconciler>(client->get(), &events, log, &DynamoRestores(), cluster.nodes));

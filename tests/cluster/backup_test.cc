@@ -83,9 +83,9 @@ TEST_F(BackupTest, BringsDeletedObjectsBack) {
 TEST_F(BackupTest, ListsMoreManifestsThanFitInMemory) {
   peer::BackupManifest manifest;
   for (int partition = 0; partition < 256; ++partition) {
-    peer::BackedUpTree* tree = manifest.add_trees();
+    peer::BackedUpPart* part = manifest.add_parts();
     for (int pack = 0; pack < 12; ++pack)
-      tree->add_packs()->set_name(fmt::format("packs/20270101T000000Z-{:04}/{}-3-1-1", pack, partition));
+      part->add_packs()->set_name(fmt::format("packs/20270101T000000Z-{:04}/{}-3-1-1", pack, partition));
   }
   const std::string folder = cluster_.directory() + "/backups/manifests/";
   std::filesystem::create_directory(folder);

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "node/env/tables_dropped.h"
+#include "node/env/sst_files_dropped.h"
 
 namespace dynamo {
 
@@ -450,7 +450,7 @@ TEST_P(StorageContract, BadSectorIsDamageThatARestartRemoves) {
     EXPECT_EQ(Read(family, key(0)), std::nullopt);
     EXPECT_NE(Read(family, key(kKeys - 1)), std::nullopt);
     EXPECT_GT(Scan(family, "", "").size(), kKeys / 2U);
-    EXPECT_NE(Read(kMeta, kTablesDroppedKey), std::nullopt);
+    EXPECT_NE(Read(kMeta, kSstFilesDroppedKey), std::nullopt);
   }
 }
 

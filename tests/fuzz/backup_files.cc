@@ -13,14 +13,14 @@ void Use(const peer::BackupIndex& index) {
   peer::BackupRecords records;
   records.add_records()->set_key("key");
   const Bytes block = EncodeBackupBlock(records);
-  BackupTreeWriter writer("b/0-3-1", index);
+  BackupPartWriter writer("b/0-3-1", index);
   for (const uint64_t position : index.positions()) {
     const Hash128 digest{index.digests().empty() ? 0 : index.digests(0), 0};
     const bool reused = writer.Reuse({position, 0}, digest);
     DYNAMO_CHECK(entries.has_value() || !reused);
     if (!reused) writer.Add({position, 0}, digest, records.records(0));
   }
-  peer::BackedUpTree tree;
+  peer::BackedUpPart tree;
   const auto files = writer.Finish(&tree);
   DYNAMO_CHECK(files.has_value() && tree.objects() == static_cast<uint64_t>(index.positions_size()));
   if (!entries) return;

@@ -8,7 +8,7 @@
 #include "node/core/version/object.h"
 #include "node/core/version/object_key.h"
 #include "node/env/space_need.h"
-#include "node/env/tables_dropped.h"
+#include "node/env/sst_files_dropped.h"
 
 namespace dynamo::sim {
 namespace {
@@ -318,7 +318,7 @@ void SimDisk::ChangeOffline(const WriteOps& ops) {
 
 void SimDisk::DropRotten() {
   if (!contents_.rotten.empty()) {
-    const WriteOps mark{{WriteOp::Kind::kPut, ColumnFamily::kMeta, kTablesDroppedKey, {}}};
+    const WriteOps mark{{WriteOp::Kind::kPut, ColumnFamily::kMeta, kSstFilesDroppedKey, {}}};
     ApplyTo(applied_, mark);
     ApplyTo(durable_, mark);
   }

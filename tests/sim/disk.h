@@ -169,7 +169,7 @@ class SimDisk {
   bool HasRotten(ColumnFamily family, const Bytes& begin, const Bytes& end) const;
   bool has_rotten() const { return !contents_.rotten.empty(); }
   // Drops the tables with damaged blocks, and with them all keys whose newest version is there, as a node does
-  // when it starts. Leaves what env/tables_dropped.h describes.
+  // when it starts. Leaves what env/sst_files_dropped.h describes.
   void DropRotten();
   // A compaction has met a damaged block; until the process ends.
   bool refuses_writes() const { return refuses_writes_; }

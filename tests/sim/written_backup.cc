@@ -13,12 +13,12 @@
 namespace dynamo::sim {
 namespace {
 
-void WriteTree(SimBackupFolders::Files* files, const std::string& id, peer::BackedUpTree* tree,
+void WritePart(SimBackupFolders::Files* files, const std::string& id, peer::BackedUpPart* part,
                const std::map<Hash128, peer::BackupRecord>& records, BackupSizes sizes) {
-  BackupTreeWriter writer(fmt::format("{}/{}-{}-test", id, tree->partition(), tree->n_val()), {}, sizes);
+  BackupPartWriter writer(fmt::format("{}/{}-{}-test", id, part->partition(), part->n_val()), {}, sizes);
   for (const auto& [position, record] : records) writer.Add(position, DigestOf(record.object()), record);
-  const auto written = writer.Finish(tree);
-  for (const BackupTreeWriter::File& file : written.value()) (*files)[file.name] = file.content;
+  const auto written = writer.Finish(part);
+  for (const BackupPartWriter::File& file : written.value()) (*files)[file.name] = file.content;
 }
 
 template <class Message>
@@ -33,11 +33,11 @@ Message Decoded(const Bytes& stored) {
 
 peer::BackupManifest WriteBackup(SimBackupFolders::Files* files, const std::string& id, const Topology& topology,
                                  const std::map<ObjectKey, Bytes>& objects, BackupSizes sizes) {
-  std::map<std::pair<PartitionId, uint32_t>, std::map<Hash128, peer::BackupRecord>> trees;
+  std::map<std::pair<PartitionId, uint32_t>, std::map<Hash128, peer::BackupRecord>> parts;
   for (const auto& [key, object] : objects) {
     const Hash128 position = PositionOf(key, topology.ring_seed);
     const uint32_t n_val = PlacedBy(topology.types.at(key.type));
-    peer::BackupRecord& record = trees[{PartitionOf(position, topology.partitions), n_val}][position];
+    peer::BackupRecord& record = parts[{PartitionOf(position, topology.partitions), n_val}][position];
     record.set_type(key.type);
     record.set_bucket(key.bucket);
     record.set_key(key.key);
@@ -56,11 +56,11 @@ peer::BackupManifest WriteBackup(SimBackupFolders::Files* files, const std::stri
     out->set_durability(static_cast<uint32_t>(type.durability));
     if (type.datatype) out->set_datatype(static_cast<uint32_t>(*type.datatype));
   }
-  for (const auto& [name, records] : trees) {
-    peer::BackedUpTree* tree = manifest.add_trees();
-    tree->set_partition(name.first);
-    tree->set_n_val(name.second);
-    WriteTree(files, id, tree, records, sizes);
+  for (const auto& [name, records] : parts) {
+    peer::BackedUpPart* part = manifest.add_parts();
+    part->set_partition(name.first);
+    part->set_n_val(name.second);
+    WritePart(files, id, part, records, sizes);
   }
   WriteManifest(files, manifest);
   return manifest;
@@ -69,9 +69,9 @@ peer::BackupManifest WriteBackup(SimBackupFolders::Files* files, const std::stri
 BackupContent ReadBackup(const SimBackupFolders::Files& files, const std::string& id) {
   BackupContent content;
   content.manifest = Decoded<peer::BackupManifest>(files.at("manifests/" + id));
-  for (const peer::BackedUpTree& tree : content.manifest.trees()) {
-    if (tree.index().empty()) continue;
-    const auto index = Decoded<peer::BackupIndex>(files.at(tree.index()));
+  for (const peer::BackedUpPart& part : content.manifest.parts()) {
+    if (part.index().empty()) continue;
+    const auto index = Decoded<peer::BackupIndex>(files.at(part.index()));
     const auto entries = EntriesByBlock(index);
     DYNAMO_CHECK(entries.has_value());
     for (size_t i = 0; i < entries->size(); ++i) {

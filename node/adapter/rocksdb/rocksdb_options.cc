@@ -68,7 +68,7 @@ class BlockEnds final : public rocksdb::FlushBlockPolicyFactory {
       const size_t shared = key.difference_offset(last_long_key_);
       const bool ends = is_full && (block_bytes_ >= kBlockBytesPerIndexByte * shared || unshared_ >= kUnsharedMax);
       if (ends) {
-        IndexBytesOfOutput() += kIndexBytesOfABlock + shared;
+        IndexBytesOfOutput() += kBlockIndexBytes + shared;
         block_bytes_ = unshared_ = 0;
       }
       block_bytes_ += bytes;
@@ -80,7 +80,7 @@ class BlockEnds final : public rocksdb::FlushBlockPolicyFactory {
    private:
     static constexpr size_t kLargeBytes = 64u << 10, kLongKeyBytes = 256;
     // With a key that is not long.
-    static constexpr size_t kIndexBytesOfABlock = 80;
+    static constexpr size_t kBlockIndexBytes = 80;
     static constexpr size_t kBlockBytesPerIndexByte = 64, kUnsharedMax = 4 * kMiB;
 
     std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
@@ -152,9 +152,9 @@ rocksdb::ColumnFamilyOptions OptionsOfData(const StoreMemory& memory, std::share
 
 StoreMemory StoreMemory::FitInto(uint64_t budget_bytes, uint32_t shards) {
   // One thread flushes what about four shards write. All buffers but one can be flushed at a time.
-  constexpr uint32_t kShardsOfAFlushThread = 4;
+  constexpr uint32_t kShardsPerFlushThread = 4;
   StoreMemory memory;
-  memory.flush_threads = shards > kShardsOfAFlushThread ? kWriteBuffersMax - 1 : 1;
+  memory.flush_threads = shards > kShardsPerFlushThread ? kWriteBuffersMax - 1 : 1;
   // A start replays up to three buffers.
   const uint64_t of_shards = memory.write_buffer_bytes * std::clamp<uint32_t>(shards / 2, 1, 4);
   memory.write_buffer_bytes = std::clamp<uint64_t>(budget_bytes / 32, 2 * kMiB, of_shards);

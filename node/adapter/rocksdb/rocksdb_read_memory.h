@@ -12,8 +12,8 @@ namespace dynamo {
 // Applies to all that this thread reads while the object lives. After a refusal the result of the read means nothing.
 class ReadMemory {
  public:
-  // `headroom` and `promise` outlive it. `value_bytes_max`: as in StoreSettings.
-  ReadMemory(const Headroom* headroom, Headroom::Rank rank, size_t value_bytes_max, Headroom::Promise* promise);
+  // `headroom` and `reservation` outlive it. `value_bytes_max`: as in StoreSettings.
+  ReadMemory(const Headroom* headroom, Headroom::Rank rank, size_t value_bytes_max, Headroom::Reservation* reservation);
   ~ReadMemory();
   ReadMemory(const ReadMemory&) = delete;
   ReadMemory& operator=(const ReadMemory&) = delete;
@@ -33,7 +33,7 @@ class ReadMemory {
   const Headroom* headroom_;
   Headroom::Rank rank_;
   size_t value_bytes_max_;
-  Headroom::Promise* promise_;
+  Headroom::Reservation* reservation_;
   std::optional<Error> refusal_;
 };
 

@@ -308,15 +308,15 @@ std::optional<ReadValue> RocksdbStorage::TryGet(ColumnFamily family, const Bytes
   TableReadLimit limit({.may_wait = false,
                         .block_bytes_max = kSmallReadBytes,
                         .bytes_max = bytes_max - std::min(read_bytes_, bytes_max)});
-  Headroom::Promise promise;
+  Headroom::Reservation reservation;
   const ReadMemory memory(&store_->settings().headroom, Headroom::Rank::kReads, store_->settings().value_bytes_max,
-                          &promise);
+                          &reservation);
   std::optional<ReadValue> found = Lookup(*store_, family, key, limit);
   if (memory.refusal()) {
     refused_.emplace(HashOfKey(family, key), TableReadLimit::Refusal::kLargeBlock);
     return std::nullopt;
   }
-  if (found && IsLargeValue(*found)) promises_.push_back(std::move(promise));
+  if (found && IsLargeValue(*found)) reservations_.push_back(std::move(reservation));
   // A small block may hold a large value that compresses well.
   if (limit.bytes() != 0) read_bytes_ += std::max(limit.bytes(), found ? BytesOfAnswer(*found) : 0);
   if (limit.bytes() != 0 && found && IsLargeValue(*found)) lane_of_misses_ = Lane::kLargeValues;
@@ -355,7 +355,8 @@ Async<Result<T>> RocksdbStorage::ReadInMemory(Read read, Headroom::Rank rank, La
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(rank == Headroom::Rank::kScans ? 120 : 5);
   // A refused read may have done much work.
   constexpr std::chrono::milliseconds kPauseMax{200};
-  const auto shared = std::make_shared<std::pair<Read, Headroom::Promise>>(std::move(read), Headroom::Promise());
+  const auto shared =
+      std::make_shared<std::pair<Read, Headroom::Reservation>>(std::move(read), Headroom::Reservation());
   for (auto pause = Headroom::kAskAgainAfter;; pause = std::min(2 * pause, kPauseMax)) {
     Result<T> answer = co_await OnReaders<T>(
         [shared, rank](RocksdbStore& store) {
@@ -364,7 +365,7 @@ Async<Result<T>> RocksdbStorage::ReadInMemory(Read read, Headroom::Rank rank, La
           return memory.refusal() ? Result<T>(Fail(*memory.refusal())) : std::move(found);
         },
         lane);
-    promises_.push_back(std::move(shared->second));
+    reservations_.push_back(std::move(shared->second));
     if (answer || answer.error().code != Errc::kOverloaded || std::chrono::steady_clock::now() >= until)
       co_return answer;
     co_await Pause(pause);
@@ -466,7 +467,7 @@ Async<Result<std::vector<ReadValue>>> RocksdbStorage::GetTogether(std::vector<Ke
 
 std::optional<std::vector<KeyValue>> RocksdbStorage::TryScanNames(const NamesScan& scan) {
   // A seek takes about as long as to copy these bytes.
-  constexpr size_t kBytesOfASeek = 8u << 10, kFoundBytesMax = 2 * kSmallReadBytes, kDeletionsMax = 64;
+  constexpr size_t kSeekBytes = 8u << 10, kFoundBytesMax = 2 * kSmallReadBytes, kDeletionsMax = 64;
   const size_t bytes_max = store_->settings().shard_read_bytes_max;
   if (scanned_bytes_ >= bytes_max) return std::nullopt;
   ScanRange range = RangeOfNames(scan);
@@ -477,7 +478,7 @@ std::optional<std::vector<KeyValue>> RocksdbStorage::TryScanNames(const NamesSca
   std::vector<KeyValue> found;
   const rocksdb::Status status = Iterate(*store_, range, &found);
   const size_t bytes = BytesOf(found);
-  scanned_bytes_ += kBytesOfASeek + limit.bytes() + bytes;
+  scanned_bytes_ += kSeekBytes + limit.bytes() + bytes;
   if (!status.ok() || limit.refusal() != TableReadLimit::Refusal::kNone) return std::nullopt;
   const bool is_cut_short = bytes >= range.max_bytes && bytes < scan.max_bytes && found.size() < scan.max_items;
   return is_cut_short ? std::nullopt : std::optional(std::move(found));
@@ -662,7 +663,7 @@ bool RocksdbStorage::Commit() {
   read_bytes_ = scanned_bytes_ = 0;
   refused_.clear();
   const bool wrote = WritePending();
-  promises_.clear();
+  reservations_.clear();
   StartSync();
   return wrote;
 }

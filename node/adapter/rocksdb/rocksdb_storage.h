@@ -110,7 +110,7 @@ class RocksdbStorage final : public Storage {
   // Of this wake-up: what TryGet has read, and the hashes of the keys that it could not. Each key is tried once.
   size_t read_bytes_ = 0, scanned_bytes_ = 0;
   std::map<Hash128, TableReadLimit::Refusal> refused_;
-  std::vector<Headroom::Promise> promises_;           // For the copies of what was read.
+  std::vector<Headroom::Reservation> reservations_;   // For the copies of what was read.
   std::map<Tenant, std::shared_ptr<Misses>> misses_;  // Those that further keys may join.
 
   rocksdb::WriteBatch operations_;

@@ -13,7 +13,7 @@
 #include "node/adapter/rocksdb/rocksdb_erasure.h"
 #include "node/adapter/rocksdb/rocksdb_status.h"
 #include "node/adapter/rocksdb/rocksdb_table_reads.h"
-#include "node/env/tables_dropped.h"
+#include "node/env/sst_files_dropped.h"
 
 namespace dynamo {
 namespace {
@@ -100,7 +100,7 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
     family.options.sst_partitioner_factory = cuts_;
     family.options.disable_auto_compactions = true;  // Until ScarceSpace has looked at the disk.
   }
-  damage_ = std::make_unique<DamagedTables>(settings_.directory, log);
+  damage_ = std::make_unique<DamagedSstFiles>(settings_.directory, log);
   uint64_t lost_records = 0;
   if (!is_new) {
     const rocksdb::Status read = log_watch_.CountLost(options, families, directory_.store_path(), &lost_records);
@@ -148,14 +148,14 @@ Status RocksdbStore::OpenDatabase(Logger log, Metrics* metrics, StoreHooks hooks
 
 void RocksdbStore::Clear() {
   std::error_code ignored;
-  DamagedTables::Forget(settings_.directory);
+  DamagedSstFiles::Forget(settings_.directory);
   std::filesystem::remove(log_watch_.Path(), ignored);
   std::filesystem::remove_all(directory_.store_path(), ignored);
   std::filesystem::create_directory(directory_.store_path(), ignored);
 }
 
 void RocksdbStore::KeepLogs() const {
-  const std::filesystem::path kept = DamagedTables::CopiesIn(settings_.directory);
+  const std::filesystem::path kept = DamagedSstFiles::CopiesIn(settings_.directory);
   std::error_code ignored;
   std::filesystem::create_directory(kept, ignored);
   for (const auto& file : std::filesystem::directory_iterator(directory_.store_path(), ignored)) {

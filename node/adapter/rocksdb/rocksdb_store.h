@@ -89,7 +89,7 @@ class RocksdbStore {
   std::string NewTablePath();
   StoreHealth& health() { return *health_; }
   BlockCache& block_cache() { return *block_cache_; }
-  DamagedTables& damage() { return *damage_; }
+  DamagedSstFiles& damage() { return *damage_; }
   uint64_t sequence_at_start() const { return sequence_at_start_; }
   // True while RocksDB blocks writes until a flush or a compaction has ended.
   bool HoldsWriters();
@@ -123,7 +123,7 @@ class RocksdbStore {
   DataDirectory directory_;
   std::mutex raising_format_;
   LogWatch log_watch_;
-  std::unique_ptr<DamagedTables> damage_;
+  std::unique_ptr<DamagedSstFiles> damage_;
   std::shared_ptr<StoreHealth> health_;      // Shared with RocksDB, which calls it as a listener.
   std::shared_ptr<BlockCache> block_cache_;  // Likewise.
   std::shared_ptr<TableCuts> cuts_ =

@@ -30,7 +30,7 @@ uint64_t NumberOfBlobFile(const std::string& path) {
   return number;
 }
 
-// IsDamage and DamagedTables read the system's message and the path from the text.
+// IsDamage and DamagedSstFiles read the system's message and the path from the text.
 rocksdb::IOStatus TableError(int error, std::string_view tried, const std::string& path) {
   const std::string what = fmt::format("cannot {} {}", tried, path), why = std::generic_category().message(error);
   return error == ENOENT ? rocksdb::IOStatus::PathNotFound(what, why) : rocksdb::IOStatus::IOError(what, why);

@@ -27,7 +27,7 @@ class FrameBuffer {
   static constexpr size_t kCopies = 3;
   struct Memory {
     std::optional<MemoryShare::Hold> share;
-    Headroom::Promise copies;
+    Headroom::Reservation copies;
   };
   // Is asked once for each frame that is longer than kMinimum, with its unconfirmed header and its length. The memory
   // is held until the call of Next after that which returns the frame. nullopt: the frame is discarded as it arrives.

@@ -127,7 +127,7 @@ std::optional<FrameBuffer::Memory> TcpChannel::Admit(const FrameHeader& answer, 
   if (calls_.Find(answer.call_id) == nullptr) return std::nullopt;
   const Headroom& headroom = options_.connection.headroom;
   const Status fits = headroom.CheckEverFits(FrameBuffer::kCopies * bytes);
-  if (auto copies = fits ? headroom.TryPromise(Headroom::Rank::kMessages, FrameBuffer::kCopies * bytes) : std::nullopt)
+  if (auto copies = fits ? headroom.TryReserve(Headroom::Rank::kMessages, FrameBuffer::kCopies * bytes) : std::nullopt)
     return FrameBuffer::Memory{std::nullopt, *std::move(copies)};
   OpenCall call = *calls_.Take(answer.call_id);
   clock_->Cancel(call.timer);

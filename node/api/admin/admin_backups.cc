@@ -118,8 +118,8 @@ admin::Backup ToAdmin(const BackupProgress& progress) {
   out.error = progress.cancelled && progress.state == BackupProgress::State::kFailed ? "cancelled" : progress.error;
   out.url = progress.job.url;
   out.backup = progress.job.backup;
-  out.parts = progress.trees;
-  out.parts_done = progress.trees_done;
+  out.parts = progress.parts;
+  out.parts_done = progress.parts_done;
   out.objects = progress.objects;
   out.bytes = progress.bytes;
   out.bytes_written = progress.bytes_written;

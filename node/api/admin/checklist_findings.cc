@@ -11,7 +11,7 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kCopiesMin = 3, kPartitionsOfAMember = 10;
+constexpr size_t kCopiesMin = 3, kPartitionsPerMember = 10;
 
 // A line of the checklist that each node meets or misses alone.
 struct NodeRule {
@@ -134,7 +134,7 @@ void CheckRing(const ExaminedCluster& cluster, std::vector<admin::Finding>* foun
          cluster.in_pods() ? "Set `spec.replicas` to 3 or more." : "Add nodes.", "docs/production.md#nodes-and-zones"});
   }
   CheckZones(cluster, found);
-  if (cluster.topology.partitions < kPartitionsOfAMember * members) {
+  if (cluster.topology.partitions < kPartitionsPerMember * members) {
     found->push_back(
         {"few-partitions", admin::kWarning,
          fmt::format("{} partitions spread the data unevenly over {} members", cluster.topology.partitions, members),

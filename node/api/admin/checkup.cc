@@ -9,11 +9,11 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kIntervalsOfAMinute = std::chrono::minutes(1) / StatisticsHistory::kInterval;
+constexpr size_t kIntervalsPerMinute = std::chrono::minutes(1) / StatisticsHistory::kInterval;
 
 template <class T>
 std::span<const T> LastMinutes(const std::vector<T>& intervals, size_t minutes) {
-  return std::span(intervals).last(std::min(intervals.size(), minutes * kIntervalsOfAMinute));
+  return std::span(intervals).last(std::min(intervals.size(), minutes * kIntervalsPerMinute));
 }
 
 uint64_t RecentSum(const std::vector<uint32_t>& intervals) {
@@ -25,7 +25,7 @@ uint32_t LowestRecentLatency(const std::vector<uint32_t>& intervals) {
   const auto recent = LastMinutes(intervals, 5);
   std::vector<uint32_t> measured(recent.begin(), recent.end());
   std::erase(measured, 0);
-  return measured.size() < kIntervalsOfAMinute ? 0 : std::ranges::min(measured);
+  return measured.size() < kIntervalsPerMinute ? 0 : std::ranges::min(measured);
 }
 
 }  // namespace
@@ -33,7 +33,7 @@ uint32_t LowestRecentLatency(const std::vector<uint32_t>& intervals) {
 Checkup Checkup::Of(const admin::Statistics& figures) {
   Checkup checkup{.state = figures.state, .cores = figures.cores, .disk = figures.disk, .hints = figures.hints};
   const auto hints = LastMinutes(figures.hints_stored, 10);
-  checkup.hints_wait = hints.size() == 10 * kIntervalsOfAMinute && std::ranges::min(hints) > 0;
+  checkup.hints_wait = hints.size() == 10 * kIntervalsPerMinute && std::ranges::min(hints) > 0;
   checkup.shed = RecentSum(figures.shed);
   for (const admin::Statistics::Operation& kind : figures.operations) {
     checkup.requests.push_back(

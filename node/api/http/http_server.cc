@@ -310,7 +310,7 @@ class HttpSession {
       if (!co_await room->Await(connection_->stream().get_executor(), known_size)) co_return error;
       connection_->SetDeadline(limits_.transfer_timeout);
     } else if (known_size > Connection::kUncountedBytesMax &&
-               !co_await connection_->AwaitMemory(Connection::kCopiesOfARequest * known_size)) {
+               !co_await connection_->AwaitMemory(Connection::kCopiesPerRequest * known_size)) {
       co_return asio::error::no_memory;
     }
     const HttpRequest& head = parser->get();

@@ -12,7 +12,7 @@ namespace dynamo {
 namespace {
 
 // Of a socket that is not read: the default of net.ipv4.tcp_rmem. A container's limit includes it.
-constexpr size_t kKernelBytesOfAWaiter = 128u << 10;
+constexpr size_t kWaiterKernelBytes = 128u << 10;
 constexpr size_t kWaitersMin = 64;
 
 bool IsModest(size_t body_bytes, size_t bytes_max) { return body_bytes <= bytes_max / 32; }
@@ -94,7 +94,7 @@ bool BodyBudget::Enter(Waiter* waiter) {
   FairQueue<Waiter*>& own = QueueOf(*waiter);
   own.Push(waiter->tenant, waiter);
   AdmitWaiting();
-  if (waiter->admitted || waiters() <= std::max(kWaitersMin, bytes_max_ / kKernelBytesOfAWaiter)) return true;
+  if (waiter->admitted || waiters() <= std::max(kWaitersMin, bytes_max_ / kWaiterKernelBytes)) return true;
   FairQueue<Waiter*>& longer = waiting_.size() > modest_waiting_.size() ? waiting_ : modest_waiting_;
   Waiter* const refused = longer.TakeLastOfLongestLine();
   if (refused != waiter) refused->Wake();
@@ -137,7 +137,7 @@ Async<bool> BodyReservation::Await(Executor executor, size_t bytes, std::optiona
   }
   taken_ += bytes;
   // No event tells that the service or a flush has freed memory.
-  while (!Promise(taken_)) {
+  while (!Reserve(taken_)) {
     if (std::chrono::steady_clock::now() >= until) {
       budget_->Return(bytes, /*larger=*/false);
       taken_ -= bytes;
@@ -152,13 +152,13 @@ Async<bool> BodyReservation::Await(Executor executor, size_t bytes, std::optiona
 
 bool BodyReservation::TryTake(size_t bytes) {
   if (budget_ == nullptr) return true;
-  if (!Promise(taken_ + bytes) || !budget_->TakeMore(bytes, bytes)) return Refuse();
+  if (!Reserve(taken_ + bytes) || !budget_->TakeMore(bytes, bytes)) return Refuse();
   taken_ += bytes;
   return true;
 }
 
 bool BodyReservation::Add(size_t bytes) {
-  if (budget_ == nullptr || whole_ || bytes_ + bytes <= kUncountedBytesMax || Promise(bytes_ + bytes))
+  if (budget_ == nullptr || whole_ || bytes_ + bytes <= kUncountedBytesMax || Reserve(bytes_ + bytes))
     return Count(bytes);
   bytes_ += bytes;
   return Refuse();

@@ -103,13 +103,13 @@ class BodyReservation {
   bool Refuse();
   // As Add, for bytes that are in memory and get no further copy.
   bool Count(size_t bytes);
-  bool Promise(size_t bytes) {
+  bool Reserve(size_t bytes) {
     return budget_->headroom_.Grow(&copies_, Headroom::Rank::kRequests, budget_->copies_ * bytes);
   }
 
   BodyBudget* budget_;
   std::shared_ptr<BodyBudget::Waiter> waiter_;
-  Headroom::Promise copies_;
+  Headroom::Reservation copies_;
   size_t bytes_ = 0;
   size_t taken_ = 0;
   bool whole_ = false;   // The whole body is reserved.

@@ -45,9 +45,9 @@ class Connection : public boost::intrusive::list_base_hook<boost::intrusive::lin
   // The limit of connections allows each so many bytes of a request. More need AwaitMemory, or a BodyReservation.
   static constexpr size_t kUncountedBytesMax = 4u << 10;
   // A request is in memory so many times on its way to the disk and the other owners.
-  static constexpr size_t kCopiesOfARequest = 4;
+  static constexpr size_t kCopiesPerRequest = 4;
   // Enough for any request that a BodyReservation does not count.
-  static constexpr size_t kMediumRequestMemory = kCopiesOfARequest * BodyReservation::kUncountedBytesMax;
+  static constexpr size_t kMediumRequestMemory = kCopiesPerRequest * BodyReservation::kUncountedBytesMax;
 
   explicit Connection(Socket socket, const ApiLimits& limits = {})
       : stream_(std::move(socket)),

@@ -122,7 +122,7 @@ Async<> EndAfterReplies(RedisLink* link) {
 // For Connection::AwaitMemory; 0: none. There are two sizes, so that a command that is arriving waits at most twice.
 size_t MemoryOfMediumCommands(const RedisSession& session) {
   if (session.held_bytes() <= Connection::kUncountedBytesMax || session.holds_memory()) return 0;
-  return session.held_bytes() <= kReadBytes ? Connection::kCopiesOfARequest * kReadBytes
+  return session.held_bytes() <= kReadBytes ? Connection::kCopiesPerRequest * kReadBytes
                                             : Connection::kMediumRequestMemory;
 }
 

@@ -14,7 +14,7 @@ namespace {
 // The replies of reads can be dropped afterwards, so they need no room beforehand up to this size.
 constexpr size_t kReadBytesWithoutRoom = 1u << 20;
 // Longer replies to a pipeline are better sent as they come.
-constexpr size_t kReplyBytesOfAPipeline = 1u << 20;
+constexpr size_t kPipelineReplyBytes = 1u << 20;
 
 // nullopt: it is no COPY, or a malformed one.
 std::optional<redis_command::CopyOptions> CopyIn(const RedisRequest& request) {
@@ -143,7 +143,7 @@ Async<std::optional<redis::Reply>> RedisAtomicStep::Run() {
 Async<bool> RedisAtomicStep::TryToRun() {
   AddCommands(Words::kCopied);
   step_.on_conflict = CommandsRequest::OnConflict::kGivesWay;
-  Result<CommandsReply> done = co_await Send(kReplyBytesOfAPipeline);
+  Result<CommandsReply> done = co_await Send(kPipelineReplyBytes);
   if (!done && (only_reads_ || done.error().effect == Effect::kNone)) co_return false;
   Take(std::move(done));
   co_return true;

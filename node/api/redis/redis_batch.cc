@@ -13,12 +13,12 @@ namespace {
 // are small.
 constexpr size_t kKeysAtFirst = 2, kKeysAtOnce = 128, kValueBytesAtOnce = 4u << 20;
 // Beyond it each connection runs one key at a time, so that together they stay far below requests-in-flight-max.
-constexpr size_t kKeysOfAShard = 512;
+constexpr size_t kKeysPerShard = 512;
 // A short reply can come from a large value. The keys that run together must end well within their timeout.
 constexpr size_t kSlowKeysAtOnce = 16;
 
 size_t WidthWithin(const RedisShard& shard, size_t width) {
-  return std::clamp<size_t>(kKeysOfAShard - std::min(shard.keys_at_once, kKeysOfAShard), 1, width);
+  return std::clamp<size_t>(kKeysPerShard - std::min(shard.keys_at_once, kKeysPerShard), 1, width);
 }
 
 }  // namespace

@@ -97,7 +97,7 @@ Async<Status> RedisKeyspace::CheckSiteTakesWrites(int database) const {
 }
 
 Async<Status> RedisKeyspace::Clear(int database, Waiting* waiting) const {
-  constexpr int kAttemptsOfABusyKey = 4;
+  constexpr int kAttemptsPerBusyKey = 4;
   std::vector<redis::Command> del{{"del", ""}};
   uint64_t cursor = 0;
   bool no_majority = false;
@@ -118,7 +118,7 @@ Async<Status> RedisKeyspace::Clear(int database, Waiting* waiting) const {
         const std::string name = names[next++];
         if (done) continue;
         const Errc code = done.error().code;
-        if (code == Errc::kOverloaded && of_keys && ++attempts[name] < kAttemptsOfABusyKey) {
+        if (code == Errc::kOverloaded && of_keys && ++attempts[name] < kAttemptsPerBusyKey) {
           names.push_back(name);
           continue;
         }

@@ -163,13 +163,13 @@ Async<std::optional<redis::Reply>> ResolveScripts(RedisClient* client, std::vect
 // Each key of a command is a step of its own, and takes far more memory than its name. Requests of one key are counted
 // while they wait.
 size_t MemoryOfKeys(const std::vector<RedisRequest>& requests) {
-  constexpr size_t kOfAKey = 400, kOfAKeyWithValue = 800, kCopiesOfAName = 2;
+  constexpr size_t kOfAKey = 400, kOfAKeyWithValue = 800, kCopiesPerName = 2;
   size_t bytes = 0;
   for (const RedisRequest& request : requests) {
     if (!RunsOnKeys(request) || request.keys.size() == 1) continue;
     bytes +=
         request.keys.size() * (request.type->keys == redis::CommandType::Keys::kPairs ? kOfAKeyWithValue : kOfAKey);
-    for (const size_t at : request.keys) bytes += kCopiesOfAName * request.words[at].size();
+    for (const size_t at : request.keys) bytes += kCopiesPerName * request.words[at].size();
   }
   return bytes;
 }

@@ -9,7 +9,7 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kKnownScriptBytesMax = 2u << 20, kBytesOfAKnownScript = 128;
+constexpr size_t kKnownScriptBytesMax = 2u << 20, kKnownScriptBytes = 128;
 constexpr std::chrono::minutes kScriptKnownFor{1};
 constexpr size_t kShaDigits = 40;
 constexpr int64_t kTtlOfNoKey = -2;
@@ -42,7 +42,7 @@ const RedisScripts::Known* RedisScripts::Recall(const std::string& sha, TimePoin
 }
 
 void RedisScripts::Remember(std::string sha, Known known, TimePoint now) {
-  const size_t bytes = known.text.size() + kBytesOfAKnownScript;
+  const size_t bytes = known.text.size() + kKnownScriptBytes;
   if (bytes > kKnownScriptBytesMax) return;
   if (bytes_ + bytes > kKnownScriptBytesMax) *this = {};
   known.until = now + kScriptKnownFor;
@@ -149,7 +149,7 @@ redis::Reply RedisScripts::WithoutText(const ApiEnv* env, const std::string& sha
     known->second.until = env->clock->Now() + kScriptKnownFor;
     return redis::Reply::Bulk(known->second.text);
   }
-  bytes_ -= known->second.text.size() + kBytesOfAKnownScript;
+  bytes_ -= known->second.text.size() + kKnownScriptBytes;
   known_.erase(known);
   return NoScript();
 }

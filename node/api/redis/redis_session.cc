@@ -25,19 +25,19 @@ constexpr Duration kTurn{2'000};
 // dead.
 constexpr Duration kAnswerTime{100'000};
 // Of one step of a pipeline: its replies are built at once.
-constexpr ptrdiff_t kValuesOfAStepMax = 8;
+constexpr ptrdiff_t kValuesPerStepMax = 8;
 // Of the words of such a step: the shard serves no other client while it runs, and its words are kept twice.
-constexpr size_t kWordBytesOfAStepMax = 128u << 10;
+constexpr size_t kStepWordBytesMax = 128u << 10;
 // A step of several partitions takes five rounds between the nodes, and writes each key twice. That pays only if it has
 // many keys, and if few other clients keep the nodes busy: the single steps of many clients share their rounds.
-constexpr size_t kOtherKeysOfAStepMin = 7, kRunningStepsMax = 2;
-constexpr size_t kCommandsOfAStepMax = 512;
+constexpr size_t kOtherKeysPerStepMin = 7, kRunningStepsMax = 2;
+constexpr size_t kCommandsPerStepMax = 512;
 // After such a step has met a lock or a failure, so that the pipelines of a busy key do not keep locking it.
 constexpr Duration kPauseOfOtherKeys = std::chrono::seconds(10);
 // Each reads a page of names and their values, and may still be too quick for RedisTimeAllowance.
-constexpr ptrdiff_t kListingsOfATransactionMax = 100;
+constexpr ptrdiff_t kListingsPerTransactionMax = 100;
 // A map of 4,096 partitions has 370 KB.
-constexpr ptrdiff_t kMapsOfATransactionMax = 16;
+constexpr ptrdiff_t kMapsPerTransactionMax = 16;
 // After so many other clients get their turn.
 constexpr size_t kEmptyCommandsAtATime = 10'000;
 // Of a reply. Short items of so many bytes take some milliseconds to write.
@@ -86,7 +86,7 @@ bool JoinsStep(const std::vector<RedisRequest>& step, const RedisRequest& reques
   };
   if (request.type->needs == redis::CommandType::Needs::kRandom && std::ranges::any_of(step, may_add)) return false;
   const auto returns_value = [](const RedisRequest& one) { return one.type->Has(redis::CommandType::kLargeReply); };
-  return !returns_value(request) || std::ranges::count_if(step, returns_value) < kValuesOfAStepMax;
+  return !returns_value(request) || std::ranges::count_if(step, returns_value) < kValuesPerStepMax;
 }
 
 bool UsesTheStore(const RedisRequest& request) {
@@ -391,10 +391,10 @@ bool RedisSession::MayJoinOtherKeys(const RedisRequest& request) const {
 }
 
 bool RedisSession::Join(const RedisRequest& request, Step* step) const {
-  if (request.joins == Joins::kNothing || step->word_bytes + BytesOfWords(request) > kWordBytesOfAStepMax) return false;
+  if (request.joins == Joins::kNothing || step->word_bytes + BytesOfWords(request) > kStepWordBytesMax) return false;
   if (step->other_keys == 0 && JoinsStep(step->requests, request)) return true;
   const RedisRequest& last = step->requests.back();
-  if (step->requests.size() >= kCommandsOfAStepMax || !MayJoinOtherKeys(last) || !MayJoinOtherKeys(request))
+  if (step->requests.size() >= kCommandsPerStepMax || !MayJoinOtherKeys(last) || !MayJoinOtherKeys(request))
     return false;
   if (step->other_keys == 0 || request.words[1] != last.words[1]) ++step->other_keys;
   return true;
@@ -408,7 +408,7 @@ void RedisSession::Postpone(std::vector<RedisRequest> requests, Joins joins) {
 
 // All take effect at one instant, so no client sees a later command before an earlier one.
 Async<bool> RedisSession::RunOnOtherKeys(Step* step) {
-  if (step->other_keys >= kOtherKeysOfAStepMin) {
+  if (step->other_keys >= kOtherKeysPerStepMin) {
     RedisAtomicStep atomic(&client_, step->requests, /*watched=*/nullptr);
     if (co_await atomic.TryToRun()) co_return true;
     joins_other_keys_from_ = client_.env->clock->Now() + kPauseOfOtherKeys;
@@ -550,15 +550,15 @@ Async<redis::Reply> RedisSession::Exec(Transaction transaction) {
   if (failed_watch) {
     co_return redis::Reply::Error("EXECABORT Transaction discarded because WATCH has failed: " + failed_watch->text());
   }
-  if (std::ranges::count_if(transaction.requests, ListsADatabase) > kListingsOfATransactionMax) {
+  if (std::ranges::count_if(transaction.requests, ListsADatabase) > kListingsPerTransactionMax) {
     co_return redis::Reply::Error(
         fmt::format("EXECABORT Transaction discarded: the limit is {} of DBSIZE, KEYS, SCAN, RANDOMKEY, "
                     "FLUSHDB and FLUSHALL together",
-                    kListingsOfATransactionMax));
+                    kListingsPerTransactionMax));
   }
-  if (std::ranges::count_if(transaction.requests, ShowsSlotMap) > kMapsOfATransactionMax) {
+  if (std::ranges::count_if(transaction.requests, ShowsSlotMap) > kMapsPerTransactionMax) {
     co_return redis::Reply::Error(fmt::format(
-        "EXECABORT Transaction discarded: the limit is {} commands that show the slot map", kMapsOfATransactionMax));
+        "EXECABORT Transaction discarded: the limit is {} commands that show the slot map", kMapsPerTransactionMax));
   }
   if (client_.env->auth != nullptr && NeedsGrantsAfterLogin(transaction.requests)) {
     co_return redis::Reply::Error(

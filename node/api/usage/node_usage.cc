@@ -70,7 +70,7 @@ void NodeUsage::EndInterval() {
   const TimePoint now = clock_->Now();
   keys_.push_back({std::exchange(interval_began_, now), {}});
   for (Meter& meter : meters_) meter.CountKeys(&keys_.back().counts, /*clear=*/true);
-  KeepHottest(kKeysOfAnInterval, &keys_.back().counts);
+  KeepHottest(kKeysPerInterval, &keys_.back().counts);
   // The meters have the last interval.
   if (keys_.size() == kKeyIntervals) keys_.pop_front();
 

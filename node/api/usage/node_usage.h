@@ -33,7 +33,7 @@ class NodeUsage {
   std::string MetricsText();
 
  private:
-  static constexpr size_t kKeyIntervals = 6, kKeysOfAnInterval = 256;
+  static constexpr size_t kKeyIntervals = 6, kKeysPerInterval = 256;
   // The history is shorter while more than 180 tables are in use.
   static constexpr size_t kHistoryIntervals = 90, kSamplesMax = 16384;
   static constexpr size_t kRowsMax = 1000;  // Of each kind in a report.

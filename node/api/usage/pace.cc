@@ -12,7 +12,7 @@ constexpr Duration kWindowLasts = std::chrono::seconds(10), kPeriod = std::chron
 constexpr Duration kLongRun = std::chrono::milliseconds(1);
 constexpr size_t kTenantsMax = 4096;
 constexpr int kLeadMax = 4, kCarefulIntervals = 10;
-constexpr double kWeightOfACall = 0.125;
+constexpr double kCallWeight = 0.125;
 
 }  // namespace
 
@@ -40,7 +40,7 @@ void Pace::OnAnswered(const Call& call, const Answer& answer, TimePoint now) {
   if (is_large) {
     history.large_until = now + kActiveFor;
     const bool is_delayed = answer.took > calls.large.Add(answer.took) + kDelayMax / 2;
-    delayed_of_large_ = std::lerp(delayed_of_large_, is_delayed ? 1.0 : 0.0, kWeightOfACall);
+    delayed_of_large_ = std::lerp(delayed_of_large_, is_delayed ? 1.0 : 0.0, kCallWeight);
     return;
   }
   // Such calls also wait for each other.

@@ -25,12 +25,12 @@ bool MayReap(const Slot& slot, Version tombstone) { return tombstone <= slot.hea
 
 void WriteSlot(const Slot& slot, ByteWriter& out) {
   const auto& [term, head] = slot;
-  const bool has_tally = head.tally != Tally();
+  const bool has_tally = head.counters != PartitionCounters();
   out.U8(has_tally ? kSlotFormatWithTally : kSlotFormat);
   for (const uint64_t number : {term.round, term.boot, term.node.value}) out.Varint(number);
   for (const uint64_t number : {head.number, head.settled, head.previous, head.last}) out.Varint(number);
   if (!has_tally) return;
-  for (const uint64_t number : {head.tally.clock, head.tally.logged_bytes}) out.Varint(number);
+  for (const uint64_t number : {head.counters.clock, head.counters.logged_bytes}) out.Varint(number);
 }
 
 Slot ReadSlot(ByteReader& in) {
@@ -38,7 +38,7 @@ Slot ReadSlot(ByteReader& in) {
   if (format != kSlotFormat && format != kSlotFormatWithTally) in.Invalidate();
   const Ballot term{in.Varint(), in.Varint(), NodeId{in.Varint()}};
   StepHead head{in.Varint(), in.Varint(), in.Varint(), in.Varint()};
-  if (format == kSlotFormatWithTally) head.tally = {in.Varint(), in.Varint()};
+  if (format == kSlotFormatWithTally) head.counters = {in.Varint(), in.Varint()};
   if (head.settled > head.previous || head.previous > head.last || head.last > kCounterMax / 2) in.Invalidate();
   return {term, head};
 }

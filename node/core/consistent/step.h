@@ -31,10 +31,10 @@ struct KeyName {
 using Stamp = uint64_t;
 
 // What procedures count, and each step decides, without an object to store (docs/dev/recovery.md).
-struct Tally {
+struct PartitionCounters {
   Stamp clock = 0;            // No change has a higher stamp. 0: the clock has not started.
   uint64_t logged_bytes = 0;  // Of all changes that were kept for readers. Only differences have a meaning.
-  friend bool operator==(const Tally&, const Tally&) = default;
+  friend bool operator==(const PartitionCounters&, const PartitionCounters&) = default;
 };
 
 struct StepHead {
@@ -42,7 +42,7 @@ struct StepHead {
   Version settled = 0;   // The last version before the previous step. The stores of a majority have all up to it.
   Version previous = 0;  // The last version of the previous step.
   Version last = 0;      // The last version of this step.
-  Tally tally = {};      // After this step.
+  PartitionCounters counters = {};  // After this step.
   friend bool operator==(const StepHead&, const StepHead&) = default;
 };
 

@@ -18,7 +18,7 @@ Error LacksSpaceFor(Space need) {
 
 Reply StepBuilder::Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page,
                         Turn* turn) const {
-  View view(&names, &objects_, last_version_ + 1, inputs_.now, page, tally_, inputs_.median_time);
+  View view(&names, &objects_, last_version_ + 1, inputs_.now, page, counters_, inputs_.median_time);
   view.Begin(inputs_.partition, View::Mode::kRead, turn);
   return procedure(&view);
 }
@@ -35,7 +35,7 @@ std::optional<Reply> StepBuilder::Change(const ChangeId& id, const KeyName& rece
   if (std::optional<Reply> earlier = receipt.Find(id.number)) return earlier;
   if (receipt.IsFullFor(id)) return std::nullopt;
 
-  View view(&names, &objects_, ++last_version_, inputs_.now, page, tally_, inputs_.median_time);
+  View view(&names, &objects_, ++last_version_, inputs_.now, page, counters_, inputs_.median_time);
   view.Begin(inputs_.partition, View::Mode::kChange, turn);
   Reply reply = procedure(&view);
   if (turn != nullptr && turn->waits) {
@@ -79,7 +79,7 @@ Status StepBuilder::Keep(View* view, size_t reply_bytes) {
                     bytes + reply_bytes, kCallBytesMax));
   }
   bytes_ += bytes;
-  tally_ = view->tally();
+  counters_ = view->counters();
   auto next = encoded.begin();
   for (auto& [name, object] : writes) {
     objects_[name] = std::move(object);

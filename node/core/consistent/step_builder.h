@@ -20,13 +20,13 @@ class StepBuilder {
     WallMicros now = 0;
     Space space = Space::kForValues;
     PartitionId partition = 0;
-    Tally tally = {};  // Of the step before.
+    PartitionCounters counters = {};  // Of the step before.
     WallMicros median_time = 0;
     uint32_t partitions = 0;  // Of the ring.
   };
   // `objects`: the current state of all keys and receipts that the calls name.
   StepBuilder(Objects objects, const Inputs& inputs)
-      : objects_(std::move(objects)), inputs_(inputs), last_version_(inputs.last_version), tally_(inputs.tally) {}
+      : objects_(std::move(objects)), inputs_(inputs), last_version_(inputs.last_version), counters_(inputs.counters) {}
 
   // The procedure's writes are dropped.
   Reply Read(const std::vector<KeyName>& names, const Procedure& procedure, const Page* page = nullptr,
@@ -39,7 +39,7 @@ class StepBuilder {
                               const Procedure& procedure, const Page* page = nullptr, Turn* turn = nullptr);
 
   Version last_version() const { return last_version_; }
-  const Tally& tally() const { return tally_; }
+  const PartitionCounters& counters() const { return counters_; }
   bool has_changes() const { return last_version_ != inputs_.last_version; }
   // An upper bound for the size of the objects that the changes have written.
   size_t bytes() const { return bytes_; }
@@ -55,7 +55,7 @@ class StepBuilder {
   Objects objects_;
   Inputs inputs_;
   Version last_version_;
-  Tally tally_;
+  PartitionCounters counters_;
   std::map<KeyName, Bytes> written_;
   std::map<KeyName, Receipt> receipts_;
   size_t bytes_ = 0;

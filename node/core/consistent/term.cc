@@ -24,10 +24,10 @@ Term::Term(const Slot& opening, uint64_t loss_epoch)
       last_version_(loss_epoch != 0 ? VersionAfterLoss(opening.head.last, loss_epoch) : opening.head.last),
       inherited_(loss_epoch != 0 ? last_version_ : opening.head.previous) {}
 
-Slot Term::Next(Version last, Tally tally) const {
+Slot Term::Next(Version last, PartitionCounters counters) const {
   DYNAMO_CHECK(last >= last_version_);  // Rule 8.
   const StepHead& before = decided_.head;
-  return {decided_.term, {before.number + 1, before.previous, before.last, last, tally}};
+  return {decided_.term, {before.number + 1, before.previous, before.last, last, counters}};
 }
 
 void Term::OnDecided(const Slot& step) {

@@ -23,7 +23,7 @@ class Term {
   const Slot& decided() const { return decided_; }
   Version last_version() const { return last_version_; }
   // The step that follows the last decided one. The term must end unless that step is decided.
-  Slot Next(Version last, Tally tally = {}) const;
+  Slot Next(Version last, PartitionCounters counters = {}) const;
   void OnDecided(const Slot& step);
 
   // Whether the leader's copy of a key is current even if it has not caught up. `stored`: the copy's version, or 0.

@@ -41,14 +41,14 @@ class View {
  public:
   // The pointers outlive the view, and `objects` has all names.
   View(const std::vector<KeyName>* names, const Objects* objects, Version version, WallMicros now,
-       const Page* page = nullptr, Tally tally = {}, WallMicros median_time = 0)
+       const Page* page = nullptr, PartitionCounters counters = {}, WallMicros median_time = 0)
       : names_(names),
         objects_(objects),
         page_(page),
         version_(version),
         now_(now),
         median_time_(median_time),
-        tally_(tally) {}
+        counters_(counters) {}
 
   // Precedes the procedure. `turn` may be nullptr, and outlives the view.
   enum class Mode : uint8_t { kRead, kChange };
@@ -103,12 +103,12 @@ class View {
   // The time of most members. 0: the leader knows too few of their clocks.
   WallMicros median_time() const { return median_time_; }
   // After all earlier changes, and after this call so far.
-  const Tally& tally() const { return tally_; }
+  const PartitionCounters& counters() const { return counters_; }
   // Starts the clock unless `least` is 0.
-  void RaiseClock(Stamp least) { tally_.clock = std::max(tally_.clock, least); }
+  void RaiseClock(Stamp least) { counters_.clock = std::max(counters_.clock, least); }
   // Higher than all earlier stamps of the group. 0: the clock has not started.
-  Stamp NextStamp() { return tally_.clock == 0 ? 0 : tally_.clock = std::max(tally_.clock + 1, median_time_); }
-  void CountLogged(size_t bytes) { tally_.logged_bytes += bytes; }
+  Stamp NextStamp() { return counters_.clock == 0 ? 0 : counters_.clock = std::max(counters_.clock + 1, median_time_); }
+  void CountLogged(size_t bytes) { counters_.logged_bytes += bytes; }
 
   bool has_writes() const { return !writes_.empty(); }
   Objects TakeWrites() { return std::exchange(writes_, {}); }
@@ -119,7 +119,7 @@ class View {
   const Page* page_;
   Version version_;
   WallMicros now_, median_time_;
-  Tally tally_;
+  PartitionCounters counters_;
   Objects writes_;
   Space need_ = Space::kForValues;
   PartitionId partition_ = 0;

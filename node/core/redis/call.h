@@ -26,7 +26,7 @@ inline Reply WrongType() { return Reply::Error("WRONGTYPE Operation against a ke
 
 inline Reply NoMemoryForFields() { return Reply::Error("ERR too many fields for memory-budget-bytes"); }
 
-inline constexpr uint64_t kReplyBytesOfAWorkUnit = 32;
+inline constexpr uint64_t kReplyBytesPerWorkUnit = 32;
 
 // What the commands of one step share.
 struct Step {

@@ -23,11 +23,11 @@ bool HasGetOption(const CommandType& type, const Command& command) {
 
 // A step holds its shard. Its first command always runs, and scripts have a limit of their own.
 constexpr uint64_t kStepWorkMax = 2 * kScriptWorkMax;
-constexpr uint64_t kWorkOfAField = 8;
+constexpr uint64_t kFieldWork = 8;
 
 // The peak memory of a node for one step, as measured: for each field, and for each byte of a name or value.
 constexpr uint64_t kMemoryOfAFieldRead = 250, kMemoryOfAFieldWritten = BytesForFields(1);
-constexpr uint64_t kMemoryOfAFieldRewritten = 500, kMemoryOfAByte = 6;
+constexpr uint64_t kMemoryOfAFieldRewritten = 500, kMemoryPerByte = 6;
 
 Status CheckMemory(uint64_t bytes, size_t bytes_max) {
   if (bytes <= bytes_max) return {};
@@ -46,8 +46,8 @@ uint64_t FieldsNamedBy(const CommandType& type, const Command& command) {
 }
 
 uint64_t WorkOfDigits(uint64_t digits) {
-  constexpr uint64_t kParsedMax = 5 * 1024, kSquareOfAWorkUnit = 400;
-  return digits >= kParsedMax ? 0 : digits * digits / kSquareOfAWorkUnit;
+  constexpr uint64_t kParsedMax = 5 * 1024, kSquarePerWorkUnit = 400;
+  return digits >= kParsedMax ? 0 : digits * digits / kSquarePerWorkUnit;
 }
 
 uint64_t WorkOfMagnitude(long double number) {
@@ -170,8 +170,8 @@ bool Step::MayAdd(uint64_t fields, uint64_t bytes) {
   added_fields += fields;
   added_bytes += bytes;
   const uint64_t needed = has_read_all ? kMemoryOfAFieldRewritten * (key->field_count() + fields) +
-                                             kMemoryOfAByte * (key->field_bytes() + bytes)
-                                       : kMemoryOfAFieldWritten * added_fields + kMemoryOfAByte * added_bytes;
+                                             kMemoryPerByte * (key->field_bytes() + bytes)
+                                       : kMemoryOfAFieldWritten * added_fields + kMemoryPerByte * added_bytes;
   memory_bytes = std::max(memory_bytes, needed);
   return memory_bytes <= context.memory_bytes_max;
 }
@@ -187,10 +187,10 @@ Reply RunOne(const CommandType& type, const Command& command, const ExecContext&
   step->has_read_all |= type.needs == Needs::kAll;
   const bool searches = (type.needs == Needs::kRandom && !step->key->is_part()) || type.needs == Needs::kPage;
   const bool walks = searches || (type.needs == Needs::kAll && !type.Has(CommandType::kInternal));
-  if (walks) step->work += kWorkOfAField * step->key->fields().size();
+  if (walks) step->work += kFieldWork * step->key->fields().size();
   Call call{command, context, *step->key, *step};
   Reply reply = std::get<Reply (*)(Call&)>(type.run)(call);
-  step->work += reply.bytes() / kReplyBytesOfAWorkUnit;
+  step->work += reply.bytes() / kReplyBytesPerWorkUnit;
   if (type.writes() && !reply.is_error())
     step->string_bytes = std::max<uint64_t>(step->string_bytes, step->key->value().size());
   if (!step->in_script || type.Has(CommandType::kRunsScript)) return reply;
@@ -246,7 +246,7 @@ Result<Results> RunStep(const std::vector<Command>& commands, Step step) {
         of_script = Error{Errc::kTooLarge, fmt::format("the commands of this key have changed nothing: {}", cause)};
     }
     // A string that is too long already can still be renewed, shortened and deleted.
-    const uint64_t grown = key->value().size() > string_bytes ? kMemoryOfAByte * key->value().size() : 0;
+    const uint64_t grown = key->value().size() > string_bytes ? kMemoryPerByte * key->value().size() : 0;
     Status fits = CheckMemory(std::max(step.memory_bytes, grown), context.memory_bytes_max);
     if (!fits) return Fail(std::move(fits.error()));
     step.reply_bytes += replies.back().bytes();
@@ -355,12 +355,12 @@ size_t BytesOfPadding(const std::vector<Command>& commands, size_t value_bytes_m
 
 uint64_t MemoryToReadAtMost(uint64_t bytes) {
   // Shorter names are too few to matter.
-  constexpr uint64_t kBytesOfAShortField = 3;
-  return kMemoryOfAByte * bytes + kMemoryOfAFieldRead * (bytes / kBytesOfAShortField);
+  constexpr uint64_t kShortFieldBytes = 3;
+  return kMemoryPerByte * bytes + kMemoryOfAFieldRead * (bytes / kShortFieldBytes);
 }
 
 Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSummary& whole, size_t bytes_max) {
-  uint64_t bytes = kMemoryOfAByte * whole.bytes;
+  uint64_t bytes = kMemoryPerByte * whole.bytes;
   bool writes = false;
   for (const Command& command : commands) {
     const CommandType* type = KeyCommandOf(command);
@@ -369,7 +369,7 @@ Status CheckMemoryOfStep(const std::vector<Command>& commands, const FieldsSumma
     bytes += fields * (type->writes() ? kMemoryOfAFieldWritten : kMemoryOfAFieldRead);
     writes |= type->writes();
     if (!type->writes() && fields == 0) continue;
-    for (const Bytes& word : command) bytes += kMemoryOfAByte * word.size();
+    for (const Bytes& word : command) bytes += kMemoryPerByte * word.size();
   }
   return CheckMemory(bytes + whole.count * (writes ? kMemoryOfAFieldRewritten : kMemoryOfAFieldRead), bytes_max);
 }

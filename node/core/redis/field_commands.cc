@@ -109,7 +109,7 @@ std::variant<ScanOptions, Reply> OptionsOfFieldScan(const Command& words) {
 
 // If all fields are here, it returns all, since the next page would read all of them again.
 Reply ScanFields(Call& call, Kind kind) {
-  constexpr int64_t kStepsOfAWorkUnit = 8;
+  constexpr int64_t kStepsPerWorkUnit = 8;
   auto options = OptionsOfFieldScan(call.words);
   auto* error = std::get_if<Reply>(&options);
   // Redis looks at the cursor, then at the key, and then at the options.
@@ -125,9 +125,9 @@ Reply ScanFields(Call& call, Kind kind) {
     if (!page.HasPosition(PositionOfField(at->first))) continue;
     const int64_t before = matcher.steps();
     const bool matches = matcher.Matches(at->first);
-    call.step.work += static_cast<uint64_t>((matcher.steps() - before) / kStepsOfAWorkUnit);
+    call.step.work += static_cast<uint64_t>((matcher.steps() - before) / kStepsPerWorkUnit);
     if (matcher.gave_up()) {
-      call.step.work += found.bytes() / kReplyBytesOfAWorkUnit;
+      call.step.work += found.bytes() / kReplyBytesPerWorkUnit;
       return call.step.PastLimit(
           fmt::format("ERR the pattern exceeds the limit of {} steps: use a simpler one, or a lower COUNT",
                       GlobMatcher::kStepsMax));

@@ -23,7 +23,7 @@ class GlobMatcher {
   explicit GlobMatcher(std::string_view pattern) : pattern_(pattern) {}
 
   bool Matches(std::string_view name) {
-    const int64_t allowed = left_ += kUsualStepsOfAByte * (std::ssize(name) + 1);
+    const int64_t allowed = left_ += kUsualStepsPerByte * (std::ssize(name) + 1);
     const bool matches = MatchesGlob(pattern_, name, &left_);
     steps_ += allowed - left_;
     return matches;
@@ -34,7 +34,7 @@ class GlobMatcher {
   int64_t steps() const { return steps_; }
 
  private:
-  static constexpr int64_t kUsualStepsOfAByte = 8;
+  static constexpr int64_t kUsualStepsPerByte = 8;
 
   std::string_view pattern_;
   int64_t left_ = kStepsMax, steps_ = 0;

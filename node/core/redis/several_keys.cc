@@ -13,7 +13,7 @@ namespace dynamo::redis {
 namespace {
 
 // A field takes as long to copy as a string of this size and more.
-constexpr uint64_t kBytesOfACopiedField = 200;
+constexpr uint64_t kCopiedFieldBytes = 200;
 constexpr uint64_t kAddedFieldsMax = 100'000;
 
 uint64_t BytesOfValue(const KeyState& key) { return key.value().size() + key.field_bytes(); }
@@ -26,7 +26,7 @@ Reply RunOnNamedKey(const CommandType& type, const Command& command, ExecContext
   if (const uint64_t limit = ReplyBytesMax(context.value_bytes_max); step->bytes_of_keys > limit) {
     return step->PastLimit(
         fmt::format("ERR the commands read, write or copy more than {} bytes together; a copied element counts as {}",
-                    limit, kBytesOfACopiedField));
+                    limit, kCopiedFieldBytes));
   }
   if (step->added_fields >= kAddedFieldsMax)
     return step->PastLimit(fmt::format("ERR the commands write {} elements or more together", kAddedFieldsMax));
@@ -71,7 +71,7 @@ Reply CopyOrRename(const CommandType& type, const Command& command, const ExecCo
   if (always || command.size() > 3) restore.emplace_back("replace");
   Reply restored = RunByName(restore, context, step);
   if (restored.is_error()) return restored.text().starts_with("BUSYKEY") ? Reply::Flag(false) : std::move(restored);
-  step->bytes_of_keys += kBytesOfACopiedField * source.field_count();
+  step->bytes_of_keys += kCopiedFieldBytes * source.field_count();
   if (!copies) source.Remove();
   return always ? Reply::Ok() : Reply::Flag(true);
 }

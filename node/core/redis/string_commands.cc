@@ -78,8 +78,8 @@ Reply SetFor(Call& call, Unit unit) {
 Reply WriteAt(Call& call, size_t begin, const Bytes& part) {
   if (!StringFits(call, begin + part.size())) return StringTooLong(call);
   Bytes value = call.key.TakeValue();
-  constexpr size_t kPaddingOfAWorkUnit = 32;
-  call.step.work += (begin - std::min(begin, value.size())) / kPaddingOfAWorkUnit;
+  constexpr size_t kPaddingPerWorkUnit = 32;
+  call.step.work += (begin - std::min(begin, value.size())) / kPaddingPerWorkUnit;
   value.resize(std::max(value.size(), begin + part.size()), '\0');
   value.replace(begin, part.size(), part);
   const size_t length = value.size();

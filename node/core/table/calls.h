@@ -42,7 +42,7 @@ enum class Verb : uint8_t {
   kReadBatch,
   kArrive,
   kAcknowledge,
-  kPurgeGraves
+  kPurgeDeleteMarkers
 };
 
 // After such a verb follow the caller's revision and schema, and the call's first key is the fence. The call fails with
@@ -68,7 +68,8 @@ constexpr bool BeginsWrites(Verb verb) {
   return verb == Verb::kWrite || verb == Verb::kWriteTogether || verb == Verb::kSweep || verb == Verb::kArrive;
 }
 
-// In a global table, the keys of such a call are followed by the replica's record, and by the grave of each item.
+// In a global table, the keys of such a call are followed by the replica's record, and by the delete marker of each
+// item.
 constexpr bool NeedsReplica(Verb verb) {
   return verb == Verb::kWrite || verb == Verb::kWriteTogether || verb >= Verb::kAdopt;
 }
@@ -348,7 +349,7 @@ struct Unpark {
 // The end of the entries up to a version.
 struct FeedMark {
   consistent::Version version = 0;
-  uint64_t logged_bytes = 0;  // As in consistent::Tally.
+  uint64_t logged_bytes = 0;  // As in consistent::PartitionCounters.
 
   static auto Fields(auto& self) { return std::tie(self.version, self.logged_bytes); }
 };

@@ -120,7 +120,7 @@ struct ListedReplica {
 };
 
 // What all replicas have in common besides the key. Each site has its own ids and states of the indexes.
-struct Shape {
+struct SharedSchema {
   uint64_t number = 0;         // Of the change.
   std::vector<Index> indexes;  // By name.
   std::string ttl_attribute;
@@ -132,7 +132,7 @@ struct Shape {
 struct Shared {
   std::vector<ListedReplica> replicas;  // The oldest first.
   std::vector<ReplicaId> removed = {};  // Sorted.
-  Shape shape = {};
+  SharedSchema shared_schema = {};
 
   // nullptr: it is not listed.
   const ListedReplica* Find(ReplicaId id) const {
@@ -143,7 +143,7 @@ struct Shared {
     const auto found = std::ranges::find(replicas, site, &ListedReplica::site);
     return found == replicas.end() ? nullptr : &*found;
   }
-  static auto Fields(auto& self) { return std::tie(self.replicas, self.removed, self.shape); }
+  static auto Fields(auto& self) { return std::tie(self.replicas, self.removed, self.shared_schema); }
 };
 
 struct Replication {

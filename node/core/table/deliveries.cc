@@ -7,9 +7,9 @@ namespace dynamo::table {
 namespace {
 
 size_t BytesOfChange(const FeedEntry& entry, const IndexChange& change) {
-  constexpr size_t kBytesOfAnObject = 128;
+  constexpr size_t kObjectBytes = 128;
   const size_t value = !change.record.empty() ? change.record.size() : change.deletes ? 0 : entry.item.size();
-  return kBytesOfAnObject + value + Encode(change.key, change.projection).size();
+  return kObjectBytes + value + Encode(change.key, change.projection).size();
 }
 
 // The mark of a target that has the entry only up to this change. It sorts between the keys of the earlier entries,

@@ -3,14 +3,14 @@
 namespace dynamo::table {
 namespace {
 
-// Clients are refused only much later, so that a walk throttles none.
+// Clients are refused only much later, so that a backfill throttles none.
 constexpr Duration kFeedDelayOfArrivalsMax = std::chrono::seconds(10);
 // A key may double in size by its encoding.
-constexpr size_t kWalkBytesMax = 4 * (kPartitionKeyBytesMax + kSortKeyBytesMax);
+constexpr size_t kBackfillBytesMax = 4 * (kPartitionKeyBytesMax + kSortKeyBytesMax);
 
-// A grave that an item replaces during the walk is then met in at least one of the two.
-constexpr char kFirstOfWalk = static_cast<char>(BucketKind::kGraves),
-               kLastOfWalk = static_cast<char>(BucketKind::kItems);
+// A delete marker that an item replaces during the backfill is then met in at least one of the two.
+constexpr char kFirstOfBackfill = static_cast<char>(BucketKind::kDeleteMarkers),
+               kLastOfBackfill = static_cast<char>(BucketKind::kItems);
 
 uint64_t HashOfEntries(const std::vector<BatchEntry>& entries) {
   uint64_t hash = 0;
@@ -22,9 +22,10 @@ tl::unexpected<Error> Malformed(std::string_view what) {
   return Fail(Errc::kInvalidArgument, "the other site has sent a malformed " + std::string(what));
 }
 
-bool IsWellFormed(const Mark& mark) {
-  return mark.proved.value_or(0) <= mark.through && mark.walk.size() <= kWalkBytesMax &&
-         (mark.walk.empty() || mark.walk.front() == kFirstOfWalk || mark.walk.front() == kLastOfWalk);
+bool IsWellFormed(const ReplicationProgress& progress) {
+  return progress.complete_through.value_or(0) <= progress.through && progress.backfill.size() <= kBackfillBytesMax &&
+         (progress.backfill.empty() || progress.backfill.front() == kFirstOfBackfill ||
+          progress.backfill.front() == kLastOfBackfill);
 }
 
 }  // namespace
@@ -50,24 +51,26 @@ void Exchange::AdoptTerms() {
   for (const ReplicaId other : terms_.others) {
     if (record_->Find(other) == nullptr) record_->others.push_back({other});
   }
-  record_->CountChange(surroundings_->life);
+  record_->CountChange(surroundings_->leader_epoch);
   record_->Trim();
   NoteSeeded();
 }
 
 // Rule G15.
 void Exchange::NoteSeeded() {
-  const auto has_walked = [](const ReplicaRecord::Other& other) { return other.mark && other.mark->proved; };
+  const auto has_backfilled = [](const ReplicaRecord::Other& other) {
+    return other.progress && other.progress->complete_through;
+  };
   const auto is_awaited = [&](const ReplicaRecord::Other& other) {
-    return !has_walked(other) && std::ranges::count(terms_.sources, other.id) > 0;
+    return !has_backfilled(other) && std::ranges::count(terms_.sources, other.id) > 0;
   };
   record_->seeded |=
-      std::ranges::any_of(record_->others, has_walked) && std::ranges::none_of(record_->others, is_awaited);
+      std::ranges::any_of(record_->others, has_backfilled) && std::ranges::none_of(record_->others, is_awaited);
 }
 
 // Rule G17.
-void Exchange::CheckWitness(const std::optional<Mark>& mark) {
-  record_->stale |= mark && !record_->Knows(mark->witness);
+void Exchange::CheckHistoryPoint(const std::optional<ReplicationProgress>& progress) {
+  record_->stale |= progress && !record_->Knows(progress->history_point);
 }
 
 Result<std::optional<ReplicaRecord>> Exchange::Serve(const Adopt& /*adopt*/) {
@@ -82,41 +85,43 @@ Result<BatchRead> Exchange::Serve(const ReadBatch& read) {
   if (replica_->key() != 1 + read.ends.size()) return Fail(MalformedRecord());
   const ReplicaRecord::Other* const other = record_ ? record_->Find(read.receiver) : nullptr;
   if (other == nullptr) return Fail(Errc::kUnavailable, "the partition does not list the other replica yet");
-  CheckWitness(read.known);
+  CheckHistoryPoint(read.known);
   if (replica_->IsStale(terms_)) return Fail(Errc::kUnavailable, "this site's replica is stale");
 
-  Batch batch{read.known, MarkAfter(read.known), other->mark, other->needed, record_->purged};
-  Mark& mark = batch.mark;
-  const bool was_whole = mark.proved == mark.through, may_walk = record_->MayWalk();
-  const bool goes_on = read.known && read.known->through == mark.through;
+  Batch batch{read.known, ProgressAfter(read.known), other->progress, other->needed, record_->purged};
+  ReplicationProgress& progress = batch.progress;
+  const bool was_whole = progress.complete_through == progress.through, may_backfill = record_->MayBackfill();
+  const bool goes_on = read.known && read.known->through == progress.through;
   Status added;
-  if (goes_on && (may_walk || mark.proved)) added = AddOutbox(read, &batch);  // Rule G20.
-  if (added && goes_on && may_walk && read.known->list == mark.list && !mark.walk.empty() && view_->page() != nullptr)
+  if (goes_on && (may_backfill || progress.complete_through)) added = AddOutbox(read, &batch);  // Rule G20.
+  if (added && goes_on && may_backfill && read.known->list == progress.list && !progress.backfill.empty() &&
+      view_->page() != nullptr)
     added = AddPage(read.hashes_page, &batch);
   if (!added) return Fail(std::move(added.error()));
-  if (was_whole || (mark.walk.empty() && mark.through >= mark.whole_at)) mark.proved = mark.through;
-  return BatchRead{std::move(batch), record_->end, record_->last_own, may_walk};
+  if (was_whole || (progress.backfill.empty() && progress.through >= progress.whole_at))
+    progress.complete_through = progress.through;
+  return BatchRead{std::move(batch), record_->end, record_->last_own, may_backfill};
 }
 
-Mark Exchange::MarkAfter(const std::optional<Mark>& known) const {
-  Mark mark = known.value_or(Mark());
+ReplicationProgress Exchange::ProgressAfter(const std::optional<ReplicationProgress>& known) const {
+  ReplicationProgress progress = known.value_or(ReplicationProgress());
   if (!known || known->through < record_->floor) {  // Rule G8.
-    mark.through = record_->end;
-    mark.has_all_own = record_->last_own == 0 && !terms_.sources.empty();
-    mark.walk = kFirstOfWalk;
+    progress.through = record_->end;
+    progress.has_all_own = record_->last_own == 0 && !terms_.sources.empty();
+    progress.backfill = kFirstOfBackfill;
   }
-  if (mark.list != record_->list) mark.walk = kFirstOfWalk;  // Rule G14.
-  mark.list = record_->list;
-  mark.witness = record_->witness();
-  return mark;
+  if (progress.list != record_->list) progress.backfill = kFirstOfBackfill;  // Rule G14.
+  progress.list = record_->list;
+  progress.history_point = record_->history_point();
+  return progress;
 }
 
 Status Exchange::AddOutbox(const ReadBatch& read, Batch* batch) const {
   size_t bytes = 0;
   for (size_t item = 1; item <= read.ends.size() && bytes <= read.bytes_max; ++item) {
-    const Result<std::optional<ItemStamp>> stamp = replica_->StampOf(item);
+    const Result<std::optional<ItemVersion>> stamp = replica_->StampOf(item);
     if (!stamp) return Fail(stamp.error());
-    batch->mark.through = read.ends[item - 1];
+    batch->progress.through = read.ends[item - 1];
     const Bytes& key = view_->names()[item].key;
     if (!*stamp || std::ranges::count(batch->entries, key, &BatchEntry::key) > 0) continue;
     BatchEntry& entry = batch->entries.emplace_back(key, (*stamp)->time, (*stamp)->deleted ? (*stamp)->hash : 0);
@@ -126,13 +131,13 @@ Status Exchange::AddOutbox(const ReadBatch& read, Batch* batch) const {
   return {};
 }
 
-Result<std::vector<BatchEntry>> Exchange::EntriesOfPage(const Mark& mark) const {
+Result<std::vector<BatchEntry>> Exchange::EntriesOfPage(const ReplicationProgress& progress) const {
   std::vector<BatchEntry> entries;
   for (const auto& [key, value] : view_->page()->values) {
-    if (mark.walk.front() == kFirstOfWalk) {
-      const Result<Grave> grave = Decode<Grave>(value.content.value);
-      if (!grave) return Fail(grave.error());
-      entries.push_back({key, grave->time, grave->hash});
+    if (progress.backfill.front() == kFirstOfBackfill) {
+      const Result<DeleteMarker> delete_marker = Decode<DeleteMarker>(value.content.value);
+      if (!delete_marker) return Fail(delete_marker.error());
+      entries.push_back({key, delete_marker->time, delete_marker->hash});
     } else {
       const Result<StoredItem> stored = DecodeStoredItem(value.content.value);
       if (!stored) return Fail(stored.error());
@@ -143,8 +148,8 @@ Result<std::vector<BatchEntry>> Exchange::EntriesOfPage(const Mark& mark) const 
 }
 
 Status Exchange::AddPage(bool only_hash, Batch* batch) const {
-  Mark& mark = batch->mark;
-  Result<std::vector<BatchEntry>> entries = EntriesOfPage(mark);
+  ReplicationProgress& progress = batch->progress;
+  Result<std::vector<BatchEntry>> entries = EntriesOfPage(progress);
   if (!entries) return Fail(std::move(entries.error()));
   const std::optional<Bytes>& through = view_->page()->through;
   if (only_hash && !entries->empty()) {
@@ -154,23 +159,24 @@ Status Exchange::AddPage(bool only_hash, Batch* batch) const {
     std::ranges::move(*entries, std::back_inserter(batch->entries));
   }
   if (through) {
-    mark.walk = mark.walk.front() + *through + '\0';
-  } else if (mark.walk.front() == kFirstOfWalk) {
-    mark.walk = kLastOfWalk;
+    progress.backfill = progress.backfill.front() + *through + '\0';
+  } else if (progress.backfill.front() == kFirstOfBackfill) {
+    progress.backfill = kLastOfBackfill;
   } else {
-    mark.walk.clear();
-    mark.whole_at = record_->end;  // Rule G21.
+    progress.backfill.clear();
+    progress.whole_at = record_->end;  // Rule G21.
   }
   return {};
 }
 
 Result<ReplicaRecord> Exchange::Serve(const Acknowledge& acknowledge) {
   view_->UseReserve();
-  const std::optional<Mark>& cursor = acknowledge.cursor;
-  if (acknowledge.life != surroundings_->life) return Fail(Errc::kUnavailable, "another node leads the partition");
+  const std::optional<ReplicationProgress>& cursor = acknowledge.cursor;
+  if (acknowledge.leader_epoch != surroundings_->leader_epoch)
+    return Fail(Errc::kUnavailable, "another node leads the partition");
   if (!record_) return Fail(Errc::kUnavailable, "the partition has lost its record");
   ReplicaRecord::Other* const other = record_->Find(acknowledge.receiver);
-  if (other != nullptr) CheckWitness(cursor);
+  if (other != nullptr) CheckHistoryPoint(cursor);
   if (other == nullptr || record_->stale) return *record_;
   if (cursor && (!IsWellFormed(*cursor) || cursor->through > record_->end)) return Malformed("mark");
   other->cursor = cursor;
@@ -191,7 +197,7 @@ Result<Arrived> Exchange::Serve(Arrive arrive) {
   if (sender != nullptr && *outcome == Arrived::Outcome::kAccepted) {
     stored = StoreEntries(std::move(arrive.batch.entries));
     if (!stored) return Fail(std::move(stored.error()));
-    sender->mark = std::move(arrive.batch.mark);
+    sender->progress = std::move(arrive.batch.progress);
     record_->purged = std::max(record_->purged, arrive.batch.purged);
     NoteSeeded();
   } else {
@@ -200,16 +206,17 @@ Result<Arrived> Exchange::Serve(Arrive arrive) {
   if (record_)
     surroundings_->replica_news = {terms_.id, record_->end, arrive.batch.opens_term ? arrive.sender : 0,
                                    record_->stale};
-  return Arrived{*outcome, *stored, sender != nullptr ? sender->mark : std::nullopt, view_->now()};
+  return Arrived{*outcome, *stored, sender != nullptr ? sender->progress : std::nullopt, view_->now()};
 }
 
 // The keys of indexes are not checked, because an index may reach one site first.
 Status Exchange::CheckWellFormed(const Batch& batch) const {
-  const bool lacks_page = batch.page && (view_->page() == nullptr || !batch.continues || batch.continues->walk.empty());
-  if (!IsWellFormed(batch.mark) || batch.purged > ItemStamp::kTimeMax || lacks_page) return Malformed("batch");
+  const bool lacks_page =
+      batch.page && (view_->page() == nullptr || !batch.continues || batch.continues->backfill.empty());
+  if (!IsWellFormed(batch.progress) || batch.purged > ItemVersion::kTimeMax || lacks_page) return Malformed("batch");
   for (size_t i = 0; i < batch.entries.size(); ++i) {
     const BatchEntry& entry = batch.entries[i];
-    if (entry.time > ItemStamp::kTimeMax || MeasureItem(entry.item).value_or(SIZE_MAX) > kItemSizeMax)
+    if (entry.time > ItemVersion::kTimeMax || MeasureItem(entry.item).value_or(SIZE_MAX) > kItemSizeMax)
       return Malformed("item");
     const Item key = entry.item.empty() ? KeyAttributesOf(schema_.key, entry.key).value_or(Item()) : Item();
     const KeyName& name = view_->names()[1 + i];
@@ -225,12 +232,12 @@ Result<Arrived::Outcome> Exchange::Admit(const Arrive& arrive) {
   const Batch& batch = arrive.batch;
   const ReplicaRecord::Other* const sender = record_ ? record_->Find(arrive.sender) : nullptr;
   if (sender == nullptr) return kOtherList;
-  CheckWitness(batch.proof);
-  record_->stale |= batch.needed > ProofIn(sender->mark);  // Rule G18.
+  CheckHistoryPoint(batch.proof);
+  record_->stale |= batch.needed > ProofIn(sender->progress);  // Rule G18.
   if (record_->stale) return kStale;
-  if (batch.mark.list != record_->list) return kOtherList;  // Rule G13.
-  if (ProofIn(batch.proof) < sender->needed) return kOld;   // Rule G12.
-  if (batch.continues != sender->mark) return kOtherMark;   // Rule G7.
+  if (batch.progress.list != record_->list) return kOtherList;     // Rule G13.
+  if (ProofIn(batch.proof) < sender->needed) return kOld;          // Rule G12.
+  if (batch.continues != sender->progress) return kOtherProgress;  // Rule G7.
   if (batch.page) {
     const Result<std::vector<BatchEntry>> own = EntriesOfPage(*batch.continues);
     if (!own) return Fail(own.error());
@@ -246,7 +253,8 @@ Result<Arrived::Outcome> Exchange::Admit(const Arrive& arrive) {
 
 // Rule G5.
 Result<bool> Exchange::Wins(size_t item, const BatchEntry& entry) const {
-  return replica_->StampOf(item).map([&entry](const std::optional<ItemStamp>& there) { return entry.stamp() > there; });
+  return replica_->StampOf(item).map(
+      [&entry](const std::optional<ItemVersion>& there) { return entry.stamp() > there; });
 }
 
 // Rule G6. No further transaction locks these items, so that the repeated batch gets its turn.
@@ -278,7 +286,8 @@ Result<uint64_t> Exchange::StoreEntries(std::vector<BatchEntry> entries) {
     if (!planned->change)
       return Fail(Errc::kOverloaded, "overload: the table's global indexes or its stream are behind");
     ItemChange& change = *planned->change;
-    change.replicated = {entry.time, entry.hash, /*replaces_grave=*/!view_->ValueAt(replica_->key() + item).empty()};
+    change.replicated = {entry.time, entry.hash,
+                         /*replaces_delete_marker=*/!view_->ValueAt(replica_->key() + item).empty()};
     fits_into_reserve &= FitsIntoReserve(change);
     replica_->OnChange(change, OwnReplica::Origin::kOtherSite);
     writer_->Store(std::move(change), view_->NextStamp());
@@ -289,25 +298,25 @@ Result<uint64_t> Exchange::StoreEntries(std::vector<BatchEntry> entries) {
   return stored;
 }
 
-// ---- Graves
+// ---- Delete markers
 
-// Rule G11. A grave with a time in the future of any site would raise the stamps of all new items.
-Result<GravesPurged> Exchange::Serve(const PurgeGraves& purge) {
+// Rule G11. A delete marker with a time in the future of any site would raise the stamps of all new items.
+Result<DeleteMarkersPurged> Exchange::Serve(const PurgeDeleteMarkers& purge) {
   view_->UseReserve();
-  if (!record_ || replica_->IsStale(terms_)) return GravesPurged();
+  if (!record_ || replica_->IsStale(terms_)) return DeleteMarkersPurged();
   const uint64_t bound = std::min(purge.position, record_->ProvedByAll());
-  GravesPurged purged{.position = bound, .through = view_->page()->through};
+  DeleteMarkersPurged purged{.position = bound, .through = view_->page()->through};
   for (const auto& [key, value] : view_->page()->values) {
-    const Result<Grave> grave = Decode<Grave>(value.content.value);
-    if (!grave) return Fail(grave.error());
+    const Result<DeleteMarker> delete_marker = Decode<DeleteMarker>(value.content.value);
+    if (!delete_marker) return Fail(delete_marker.error());
     purged.bytes += OutboxEntry{key}.length();
-    const bool is_early = grave->time > std::min(view_->now(), purge.slowest_clock);
-    purged.has_early |= grave->position <= bound && is_early;
-    if (grave->position > bound || is_early) continue;
-    view_->PutTombstone(surroundings_->layout.Grave(terms_.id, key));
-    record_->CountChange(surroundings_->life);
-    record_->purged = std::max(record_->purged, grave->time);
-    for (ReplicaRecord::Other& other : record_->others) other.needed = std::max(other.needed, grave->position);
+    const bool is_early = delete_marker->time > std::min(view_->now(), purge.slowest_clock);
+    purged.has_early |= delete_marker->position <= bound && is_early;
+    if (delete_marker->position > bound || is_early) continue;
+    view_->PutTombstone(surroundings_->layout.DeleteMarker(terms_.id, key));
+    record_->CountChange(surroundings_->leader_epoch);
+    record_->purged = std::max(record_->purged, delete_marker->time);
+    for (ReplicaRecord::Other& other : record_->others) other.needed = std::max(other.needed, delete_marker->position);
   }
   return purged;
 }

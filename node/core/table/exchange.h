@@ -27,19 +27,19 @@ class Exchange {
   Result<BatchRead> Serve(const ReadBatch& read);
   Result<Arrived> Serve(Arrive arrive);
   Result<ReplicaRecord> Serve(const Acknowledge& acknowledge);
-  Result<GravesPurged> Serve(const PurgeGraves& purge);
+  Result<DeleteMarkersPurged> Serve(const PurgeDeleteMarkers& purge);
 
  private:
   void AdoptTerms();
   void NoteSeeded();
-  void CheckWitness(const std::optional<Mark>& mark);
+  void CheckHistoryPoint(const std::optional<ReplicationProgress>& progress);
 
-  // Returns the mark before the batch has added anything.
-  Mark MarkAfter(const std::optional<Mark>& known) const;
+  // Returns the progress before the batch has added anything.
+  ReplicationProgress ProgressAfter(const std::optional<ReplicationProgress>& known) const;
   Status AddOutbox(const ReadBatch& read, Batch* batch) const;
   Status AddPage(bool only_hash, Batch* batch) const;
-  // The entries of the call's page, which is that of the mark's walk.
-  Result<std::vector<BatchEntry>> EntriesOfPage(const Mark& mark) const;
+  // The entries of the call's page, which is that of the progress's backfill.
+  Result<std::vector<BatchEntry>> EntriesOfPage(const ReplicationProgress& progress) const;
 
   Status CheckWellFormed(const Batch& batch) const;
   Result<Arrived::Outcome> Admit(const Arrive& arrive);

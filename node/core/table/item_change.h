@@ -13,10 +13,10 @@ inline constexpr uint64_t kMicrosOfSecond = 1'000'000;
 // Of a change in a global table.
 struct Replicated {
   WallMicros time = 0;
-  uint64_t hash = 0;  // Of a grave.
-  bool replaces_grave = false;
+  uint64_t hash = 0;  // Of a delete marker.
+  bool replaces_delete_marker = false;
 
-  static auto Fields(auto& self) { return std::tie(self.time, self.hash, self.replaces_grave); }
+  static auto Fields(auto& self) { return std::tie(self.time, self.hash, self.replaces_delete_marker); }
 };
 
 // All that a write stores. A transaction keeps it until its decision.

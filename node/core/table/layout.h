@@ -36,7 +36,7 @@ enum class BucketKind : char {
   kStatuses = 'x',
   kPrepared = 'p',
   kOutbox = 'o',
-  kGraves = 'd',
+  kDeleteMarkers = 'd',
   kPartsOfRedisKeys = kBucketOfPartsKind
 };
 BucketKind KindOf(std::string_view bucket);
@@ -107,7 +107,9 @@ class Layout {
   KeyName RecordOf(ReplicaId replica, uint32_t partition) const;
   // `end`: the position that follows the entry.
   KeyName OutboxEntry(ReplicaId replica, uint32_t partition, uint64_t end) const;
-  KeyName Grave(ReplicaId replica, Bytes key) const { return {Bucket(BucketKind::kGraves, replica), std::move(key)}; }
+  KeyName DeleteMarker(ReplicaId replica, Bytes key) const {
+    return {Bucket(BucketKind::kDeleteMarkers, replica), std::move(key)};
+  }
 
   KeyName StatusOf(const Hash128& token) const { return {Bucket(BucketKind::kStatuses), ToBytes(token)}; }
   // Names another status of the token, in this partition.

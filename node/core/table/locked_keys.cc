@@ -13,11 +13,11 @@
 namespace dynamo::table {
 namespace {
 
-constexpr size_t kBytesOfAKeyHash = sizeof(uint64_t);
+constexpr size_t kKeyHashBytes = sizeof(uint64_t);
 // A Finish reads the prepared write together with the largest fence, and nothing may refuse it.
-constexpr size_t kBytesOfALock = 128;
+constexpr size_t kLockBytes = 128;
 constexpr size_t kPreparedBytesMax =
-    consistent::kCallBytesMax - LockedKeys::kKeysMax * kBytesOfAKeyHash - Fence::kLocksMax * kBytesOfALock;
+    consistent::kCallBytesMax - LockedKeys::kKeysMax * kKeyHashBytes - Fence::kLocksMax * kLockBytes;
 
 // Two keys with one hash would share their locks, which is harmless.
 std::vector<uint64_t> SortedHashesOf(const std::vector<KeyName>& names) {
@@ -30,10 +30,9 @@ std::vector<uint64_t> SortedHashesOf(const std::vector<KeyName>& names) {
 
 bool Holds(const Lock& lock, uint64_t hash) {
   const auto hash_at = [&lock](size_t place) {
-    return ByteReader(std::string_view(lock.keys).substr(place * kBytesOfAKeyHash)).U64();
+    return ByteReader(std::string_view(lock.keys).substr(place * kKeyHashBytes)).U64();
   };
-  return std::ranges::binary_search(std::views::iota(size_t{0}, lock.keys.size() / kBytesOfAKeyHash), hash, {},
-                                    hash_at);
+  return std::ranges::binary_search(std::views::iota(size_t{0}, lock.keys.size() / kKeyHashBytes), hash, {}, hash_at);
 }
 
 bool IsSameLock(const Lock& one, const Lock& other) {
@@ -68,7 +67,7 @@ bool LockedKeys::HasRoomFor(const Lock& lock) const {
   for (const Lock& other : fence_.locks) {
     if (IsSameLock(lock, other)) continue;
     ++locks;
-    keys += other.keys.size() / kBytesOfAKeyHash;
+    keys += other.keys.size() / kKeyHashBytes;
   }
   return locks <= Fence::kLocksMax && keys <= kKeysMax;
 }

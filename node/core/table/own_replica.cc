@@ -46,43 +46,45 @@ bool OwnReplica::IsStale(const ReplicaTerms& terms) const {
   return record_ ? record_->stale : terms.phase != ReplicaPhase::kJoining && !terms.sources.empty();
 }
 
-Result<std::optional<ItemStamp>> OwnReplica::StampOf(size_t item) const {
+Result<std::optional<ItemVersion>> OwnReplica::StampOf(size_t item) const {
   const Result<StoredItem> stored = DecodeStoredItem(view_->ValueAt(item));
   if (!stored || key_ + item >= view_->names().size()) return Fail(MalformedRecord());
   if (!stored->item.empty())
-    return ItemStamp{view_->Get(item).siblings.front().last_modified_us, HashOfItem(stored->item)};
-  const std::string_view grave = view_->ValueAt(key_ + item);
-  if (grave.empty()) return std::nullopt;
-  return Decode<Grave>(grave).map(
-      [](const Grave& found) { return std::optional(ItemStamp{found.time, found.hash, /*deleted=*/true}); });
+    return ItemVersion{view_->Get(item).siblings.front().last_modified_us, HashOfItem(stored->item)};
+  const std::string_view delete_marker = view_->ValueAt(key_ + item);
+  if (delete_marker.empty()) return std::nullopt;
+  return Decode<DeleteMarker>(delete_marker).map([](const DeleteMarker& found) {
+    return std::optional(ItemVersion{found.time, found.hash, /*deleted=*/true});
+  });
 }
 
 Result<Replicated> OwnReplica::StampOfWrite(const ReplicaTerms& terms, size_t item, bool expires) const {
-  const Result<std::optional<ItemStamp>> old = StampOf(item);
+  const Result<std::optional<ItemVersion>> old = StampOf(item);
   if (!old) return Fail(old.error());
   if (expires && *old) return Replicated{(*old)->time, (*old)->hash};
   const WallMicros earlier = *old ? (*old)->time : record_ ? record_->purged : 0;
   const WallMicros time = OwnTimeFrom(std::max(view_->now(), earlier + 1), terms);
-  const bool may_overflow = std::max(view_->now(), earlier) > ItemStamp::kTimeMax;
+  const bool may_overflow = std::max(view_->now(), earlier) > ItemVersion::kTimeMax;
   DYNAMO_CHECK(time > earlier || may_overflow);  // Rule G1.
-  return Replicated{time, ItemStamp::kHashOfDeletion, *old && (*old)->deleted};
+  return Replicated{time, ItemVersion::kHashOfDeletion, *old && (*old)->deleted};
 }
 
 void OwnReplica::OnChange(const ItemChange& change, Origin origin) {
   if (!record_) return;
   const bool deletes = change.item.empty();
-  // Rule G10. An item that arrives is no change for a witness either, because the mark goes back with it.
+  // Rule G10. An item that arrives is no change for a history point either, because the progress goes back with it.
   if (origin == Origin::kHere || deletes) {
-    record_->CountChange(surroundings_->life);
+    record_->CountChange(surroundings_->leader_epoch);
     AddToOutbox(change);
   }
   if (origin == Origin::kHere) record_->last_own = record_->end;
-  KeyName grave = surroundings_->layout.Grave(id_, change.key);
+  KeyName delete_marker = surroundings_->layout.DeleteMarker(id_, change.key);
   if (deletes) {
-    record_->last_grave = record_->end;
-    view_->Put(std::move(grave), Encode(Grave{change.replicated->time, change.replicated->hash, record_->end}));
-  } else if (change.replicated->replaces_grave) {
-    view_->PutTombstone(std::move(grave));
+    record_->last_delete_marker = record_->end;
+    view_->Put(std::move(delete_marker),
+               Encode(DeleteMarker{change.replicated->time, change.replicated->hash, record_->end}));
+  } else if (change.replicated->replaces_delete_marker) {
+    view_->PutTombstone(std::move(delete_marker));
   }
 }
 

@@ -1,4 +1,4 @@
-// The replica's record during one call: stamps the changes of items, and keeps their graves and the outbox.
+// The replica's record during one call: stamps the changes of items, and keeps their delete markers and the outbox.
 #pragma once
 
 #include "node/core/table/item_change.h"
@@ -29,8 +29,8 @@ class OwnReplica {
   std::optional<ReplicaRecord>& record() { return record_; }
   bool IsStale(const ReplicaTerms& terms) const;
 
-  // Of the item or its grave. nullopt: there is neither. kCorrupt: malformed.
-  Result<std::optional<ItemStamp>> StampOf(size_t item) const;
+  // Of the item or its delete marker. nullopt: there is neither. kCorrupt: malformed.
+  Result<std::optional<ItemVersion>> StampOf(size_t item) const;
   // Rules G1 and G4.
   Result<Replicated> StampOfWrite(const ReplicaTerms& terms, size_t item, bool expires) const;
   // The caller stores the change, which is replicated.

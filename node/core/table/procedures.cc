@@ -60,7 +60,7 @@ class ProcedureRun {
       case Verb::kReadBatch: return Run<ReadBatch>(1);
       case Verb::kArrive: return Run<Arrive>(1);
       case Verb::kAcknowledge: return Run<Acknowledge>(1);
-      case Verb::kPurgeGraves: return Run<PurgeGraves>(1, /*needs_page=*/true);
+      case Verb::kPurgeDeleteMarkers: return Run<PurgeDeleteMarkers>(1, /*needs_page=*/true);
     }
     return Fail(MalformedRecord());
   }
@@ -528,7 +528,7 @@ class ProcedureRun {
     for (const auto& [key, value] : page.values) {
       const Result<StoredItem> stored = DecodeStoredItem(value.content.value);
       if (!stored) return Fail(stored.error());
-      if (selected.size + (select.may_exceed ? 0 : stored->size) >= select.size_max || selected.work > kWorkOfATurn) {
+      if (selected.size + (select.may_exceed ? 0 : stored->size) >= select.size_max || selected.work > kTurnWork) {
         selected.through = last_key;
         break;
       }
@@ -585,10 +585,10 @@ class ProcedureRun {
   }
 
   Swept SweptPage() const {
-    constexpr size_t kBytesOfAWrite = 256;
+    constexpr size_t kWriteBytes = 256;
     Swept swept{0, view_->page()->through};
     for (const auto& [key, value] : view_->page()->values)
-      swept.bytes += kBytesOfAWrite + key.size() + value.content.value.size();
+      swept.bytes += kWriteBytes + key.size() + value.content.value.size();
     return swept;
   }
 

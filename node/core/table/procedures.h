@@ -36,7 +36,7 @@ struct Surroundings {
   uint64_t backlog_max = UINT64_MAX;  // For a reader of the feed (rule R9).
 
   // For global tables.
-  uint64_t life = 0;  // Random for each start of the node (rule G17).
+  uint64_t leader_epoch = 0;  // Random for each start of the node (rule G17).
   uint64_t outbox_bytes_max = UINT64_MAX;
   bool site_is_drained = false;
   bool site_is_removed = false;

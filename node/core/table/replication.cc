@@ -60,14 +60,15 @@ void Stay(Replication* replication) {
   replication->is_asked_to_leave = false;
 }
 
-void Reshape(const Shape& shape, Schema* schema) {
-  schema->ttl_attribute = shape.ttl_attribute;
+void ApplySharedSchema(const SharedSchema& shared_schema, Schema* schema) {
+  schema->ttl_attribute = shared_schema.ttl_attribute;
   for (Index& index : schema->indexes) {
-    const auto wanted = std::ranges::find(shape.indexes, index.name, &Index::name);
-    if (index.global && (wanted == shape.indexes.end() || !AreAlike(*wanted, index))) index.state = State::kDeleting;
+    const auto wanted = std::ranges::find(shared_schema.indexes, index.name, &Index::name);
+    if (index.global && (wanted == shared_schema.indexes.end() || !AreAlike(*wanted, index)))
+      index.state = State::kDeleting;
   }
   // An index with the name of one that is being deleted is added later.
-  for (const Index& index : shape.indexes) {
+  for (const Index& index : shared_schema.indexes) {
     if (index.global && std::ranges::count(schema->indexes, index.name, &Index::name) == 0)
       schema->indexes.push_back(index);
   }
@@ -75,32 +76,32 @@ void Reshape(const Shape& shape, Schema* schema) {
 
 }  // namespace
 
-Shape ShapeOf(const Schema& schema) {
-  Shape shape{0, {}, schema.ttl_attribute};
+SharedSchema SharedSchemaOf(const Schema& schema) {
+  SharedSchema shared_schema{0, {}, schema.ttl_attribute};
   for (const Index& index : schema.indexes) {
-    if (index.state != State::kDeleting) shape.indexes.push_back(WithoutState(index));
+    if (index.state != State::kDeleting) shared_schema.indexes.push_back(WithoutState(index));
   }
-  std::ranges::sort(shape.indexes, {}, &Index::name);
-  return shape;
+  std::ranges::sort(shared_schema.indexes, {}, &Index::name);
+  return shared_schema;
 }
 
-bool HasShape(const Schema& schema, const Shape& shape) {
-  return schema.ttl_attribute == shape.ttl_attribute &&
-         std::ranges::equal(ShapeOf(schema).indexes, shape.indexes, AreAlike);
+bool HasSharedSchema(const Schema& schema, const SharedSchema& shared_schema) {
+  return schema.ttl_attribute == shared_schema.ttl_attribute &&
+         std::ranges::equal(SharedSchemaOf(schema).indexes, shared_schema.indexes, AreAlike);
 }
 
-Shape ShapeAfter(const Shape& earlier, const Schema& schema) {
-  Shape shape = ShapeOf(schema);
-  shape.number = earlier.number + 1;
-  for (Index& index : shape.indexes) {
+SharedSchema SharedSchemaAfter(const SharedSchema& earlier, const Schema& schema) {
+  SharedSchema shared_schema = SharedSchemaOf(schema);
+  shared_schema.number = earlier.number + 1;
+  for (Index& index : shared_schema.indexes) {
     const auto kept = std::ranges::find(earlier.indexes, index.name, &Index::name);
     index.settings =
         (kept != earlier.indexes.end() ? *kept : *std::ranges::find(schema.indexes, index.name, &Index::name)).settings;
   }
-  return shape;
+  return shared_schema;
 }
 
-uint64_t HashOfShared(const Shared& shared) { return HashOf(Encode(shared.shape), HashOfList(shared)).low; }
+uint64_t HashOfShared(const Shared& shared) { return HashOf(Encode(shared.shared_schema), HashOfList(shared)).low; }
 
 Status CheckShared(const Shared& shared, const KeySchema& key) {
   std::set<ReplicaId> ids(shared.removed.begin(), shared.removed.end());
@@ -108,9 +109,9 @@ Status CheckShared(const Shared& shared, const KeySchema& key) {
     return replica.id != 0 && ids.insert(replica.id).second && CheckSiteName(replica.site) &&
            replica.phase <= ReplicaPhase::kStale && replica.rank < UINT32_MAX;
   };
-  const std::vector<Index>& indexes = shared.shape.indexes;
+  const std::vector<Index>& indexes = shared.shared_schema.indexes;
   if (shared.replicas.size() <= kListedReplicasMax && shared.removed.size() <= 2 * kRemovedReplicasMax &&
-      std::ranges::all_of(shared.replicas, is_valid) && shared.shape.number < UINT32_MAX &&
+      std::ranges::all_of(shared.replicas, is_valid) && shared.shared_schema.number < UINT32_MAX &&
       indexes.size() <= kIndexesMax &&
       std::ranges::adjacent_find(indexes, std::greater_equal(), &Index::name) == indexes.end() &&
       std::ranges::all_of(indexes, [&key](const Index& index) { return IsValidIndex(index, key); }))
@@ -128,7 +129,7 @@ Result<Definition> AsNewReplica(const Definition& offered, ReplicaId self, const
   const Shared& shared = offered.replication->shared;
   if (Status valid = CheckShared(shared, key); !valid) return Fail(std::move(valid.error()));
 
-  Definition definition{offered.name, {0, key, shared.shape.indexes, shared.shape.ttl_attribute}};
+  Definition definition{offered.name, {0, key, shared.shared_schema.indexes, shared.shared_schema.ttl_attribute}};
   definition.schema.first_id = offered.schema.seed_of_keys();
   // The offered settings are those of today.
   for (Index& index : definition.schema.indexes) index.settings.clear();
@@ -154,9 +155,10 @@ void MergeShared(const Shared& heard, Replication* replication) {
       own.replicas.insert(std::ranges::upper_bound(own.replicas, replica, IsOlder), replica);
   }
   for (const ReplicaId id : heard.removed) RemoveReplica(id, replication);
-  // Two shapes have one number if the oldest replica was lost after a change.
-  if (std::pair(heard.shape.number, Encode(heard.shape)) > std::pair(own.shape.number, Encode(own.shape)))
-    own.shape = heard.shape;
+  // Two shared schemas have one number if the oldest replica was lost after a change.
+  if (std::pair(heard.shared_schema.number, Encode(heard.shared_schema)) >
+      std::pair(own.shared_schema.number, Encode(own.shared_schema)))
+    own.shared_schema = heard.shared_schema;
 }
 
 void RemoveReplica(ReplicaId id, Replication* replication) {
@@ -185,7 +187,8 @@ void Conclude(Definition* definition) {
   const bool has_no_source =
       definition->state == State::kCreating && shared.replicas.front().id == replication.self &&
       std::ranges::count(shared.replicas, ReplicaPhase::kJoining, &ListedReplica::phase) == std::ssize(shared.replicas);
-  if (shared.replicas.size() > 1 && !is_removed && !has_no_source) return Reshape(shared.shape, &definition->schema);
+  if (shared.replicas.size() > 1 && !is_removed && !has_no_source)
+    return ApplySharedSchema(shared.shared_schema, &definition->schema);
   if (definition->state == State::kCreating || replication.phase() == ReplicaPhase::kLeaving)
     definition->state = State::kDeleting;
   if (definition->state != State::kDeleting) definition->replication.reset();

@@ -1,4 +1,5 @@
-// How the definition of a global table changes: its list of replicas, its shape, and the phase of this site's replica.
+// How the definition of a global table changes: its list of replicas, its shared schema, and the phase of this site's
+// replica.
 #pragma once
 
 #include <string>
@@ -11,10 +12,10 @@ namespace dynamo::table {
 inline constexpr size_t kRemovedReplicasMax = 1000;
 
 // Without a number, and without the settings of the indexes.
-Shape ShapeOf(const Schema& schema);
-bool HasShape(const Schema& schema, const Shape& shape);
-// The next shape, which has the settings of an added index.
-Shape ShapeAfter(const Shape& earlier, const Schema& schema);
+SharedSchema SharedSchemaOf(const Schema& schema);
+bool HasSharedSchema(const Schema& schema, const SharedSchema& shared_schema);
+// The next shared schema, which has the settings of an added index.
+SharedSchema SharedSchemaAfter(const SharedSchema& earlier, const Schema& schema);
 
 // Equal at two sites that have nothing to tell each other but their phases.
 uint64_t HashOfShared(const Shared& shared);
@@ -32,9 +33,9 @@ void RemoveReplica(ReplicaId id, Replication* replication);
 void RemoveLostReplica(ReplicaId id, Replication* replication);
 void SetPhase(ReplicaId id, ReplicaPhase phase, Replication* replication);
 
-// Gives the schema the shared shape, as far as its indexes allow that now. A table whose replica was removed, or is the
-// only one, is no longer global; it is deleted if that replica was joining or leaving. A replica that would leave no
-// sound one behind stays (rule G22). Added indexes have no ids.
+// Gives the schema the shared shared schema, as far as its indexes allow that now. A table whose replica was removed,
+// or is the only one, is no longer global; it is deleted if that replica was joining or leaving. A replica that would
+// leave no sound one behind stays (rule G22). Added indexes have no ids.
 void Conclude(Definition* definition);
 
 // Begins the deletion of a table. A replica that serves leaves first (rule G16). kInvalidArgument: rule G22.

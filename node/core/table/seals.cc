@@ -5,8 +5,8 @@
 namespace dynamo::table {
 namespace {
 
-uint64_t BacklogOfReader(const FeedCursor& cursor, const consistent::Tally& tally) {
-  return cursor.lease ? tally.logged_bytes - std::min(tally.logged_bytes, cursor.lease->logged_bytes) : 0;
+uint64_t BacklogOfReader(const FeedCursor& cursor, const consistent::PartitionCounters& counters) {
+  return cursor.lease ? counters.logged_bytes - std::min(counters.logged_bytes, cursor.lease->logged_bytes) : 0;
 }
 
 // Rule R6: a transaction that holds a lock may still be finished with the lock's stamp.
@@ -33,9 +33,9 @@ bool MayStay(const FeedCursor& cursor, const Seal& seal, WallMicros until_us, co
 
 }  // namespace
 
-uint64_t BacklogOf(const Fence& fence, const consistent::Tally& tally) {
+uint64_t BacklogOf(const Fence& fence, const consistent::PartitionCounters& counters) {
   uint64_t most = 0;
-  for (const FeedCursor& cursor : fence.cursors) most = std::max(most, BacklogOfReader(cursor, tally));
+  for (const FeedCursor& cursor : fence.cursors) most = std::max(most, BacklogOfReader(cursor, counters));
   return most;
 }
 
@@ -43,15 +43,15 @@ bool DropFailedReaders(const consistent::View& view, uint64_t backlog_max, Fence
   return std::erase_if(fence->cursors, [&](const FeedCursor& cursor) {
            return cursor.lease && (cursor.lease->until_us < view.median_time() ||
                                    IsAcrossLoss(VersionOfEntry(cursor.through), view.version()) ||
-                                   BacklogOfReader(cursor, view.tally()) > backlog_max);
+                                   BacklogOfReader(cursor, view.counters()) > backlog_max);
          }) > 0;
 }
 
 Sealed ApplySeal(const Seal& seal, const Layout& layout, uint32_t partition, uint64_t backlog_max,
                  consistent::View* view, Fence* fence) {
-  const Stamp clock_before = view->tally().clock;
+  const Stamp clock_before = view->counters().clock;
   view->RaiseClock(std::max({Stamp{1}, seal.least, view->median_time()}));
-  const FeedMark end{view->version(), view->tally().logged_bytes};
+  const FeedMark end{view->version(), view->counters().logged_bytes};
   const auto is_own = [&seal](const FeedCursor& cursor) { return cursor.lease && cursor.reader == seal.reader; };
   std::vector<FeedCursor>& cursors = fence->cursors;
   if (seal.action == Seal::Action::kEnd) std::erase_if(cursors, is_own);
@@ -68,7 +68,7 @@ Sealed ApplySeal(const Seal& seal, const Layout& layout, uint32_t partition, uin
   }
   DropFailedReaders(*view, backlog_max, fence);
 
-  Sealed sealed{std::nullopt, end, view->tally().clock, ClosedStamp(*fence, view->tally().clock)};
+  Sealed sealed{std::nullopt, end, view->counters().clock, ClosedStamp(*fence, view->counters().clock)};
   DYNAMO_CHECK(sealed.clock != 0 && sealed.clock >= clock_before);  // Rule R1.
   DYNAMO_CHECK(sealed.closed <= sealed.clock);                      // Rule R6.
   DYNAMO_CHECK(sealed.clock >= seal.least);                         // Rule R13.

@@ -18,7 +18,7 @@ inline Bytes EndOfVersion(const Layout& layout, uint32_t partition, consistent::
 inline consistent::Version VersionOfEntry(std::string_view key) { return PositionInShard(key).version; }
 
 // The bytes that wait for the slowest of these readers.
-uint64_t BacklogOf(const Fence& fence, const consistent::Tally& tally);
+uint64_t BacklogOf(const Fence& fence, const consistent::PartitionCounters& counters);
 
 // Rule R9. Drops the readers whose lease has ended, that lack entries after a loss, or for which more than
 // `backlog_max` bytes wait. Returns whether there were any.

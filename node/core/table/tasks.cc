@@ -52,7 +52,7 @@ std::vector<Task> TasksOfChange(const Layout& layout, Revision revision, const D
   // The table may stay, so these purges wait for the fences.
   if (const auto& replica = before.schema.replica;
       replica && (after == nullptr || !after->schema.replica || after->schema.replica->id != replica->id)) {
-    for (const BucketKind kind : {BucketKind::kOutbox, BucketKind::kGraves})
+    for (const BucketKind kind : {BucketKind::kOutbox, BucketKind::kDeleteMarkers})
       tasks.push_back({Kind::kPurge, before.name, before.schema.id, 0, revision, layout.Bucket(kind, replica->id)});
   }
   if (after == nullptr) {

@@ -8,12 +8,12 @@
 namespace dynamo {
 namespace {
 
-constexpr uint32_t kShardsOfATableMax = 256;
+constexpr uint32_t kShardsPerTableMax = 256;
 
 }  // namespace
 
 Bytes DealPartitions(const Topology& topology, NodeId node, uint32_t shards) {
-  shards = std::min(shards, kShardsOfATableMax);
+  shards = std::min(shards, kShardsPerTableMax);
   const auto after = topology.pending.empty() ? nullptr : AfterChange(topology);
   std::vector<PartitionId> led, followed;
   Bytes table;

@@ -58,7 +58,7 @@ struct BackupProgress {
   enum class State : uint8_t { kRunning, kDone, kFailed };
   State state = State::kRunning;
   std::string error;                   // kRunning: what the job has been waiting for; empty: it advances.
-  uint64_t trees = 0, trees_done = 0;  // Parts of the whole: a partition for one N each.
+  uint64_t parts = 0, parts_done = 0;  // A part is a partition for one N.
   uint64_t objects = 0;
   uint64_t bytes = 0;              // Of these objects, not compressed.
   uint64_t bytes_written = 0;      // kCreate: compressed.

@@ -38,8 +38,8 @@ Async<Status> LongSteps::AwaitKind(Scope* scope, Clock* clock, Hash128 kind, Tim
                      "overload: long scripts and commands get half of a shard's time; try again later");
     }
     // A quarter of a millisecond at most, which puts the timers in order.
-    constexpr int kTimeLeftOfAMicrosecond = 20'000;
-    const Duration later = std::min<Duration>(deadline - rest_ends_, kWaitMax) / kTimeLeftOfAMicrosecond;
+    constexpr int kTimeLeftPerMicrosecond = 20'000;
+    const Duration later = std::min<Duration>(deadline - rest_ends_, kWaitMax) / kTimeLeftPerMicrosecond;
     co_await SleepUntil(*scope, *clock, rest_ends_ + later, Phase::kQueue);
   }
   co_return Status{};

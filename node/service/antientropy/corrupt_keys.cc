@@ -27,14 +27,14 @@ Async<Result<Duration>> CorruptKeys::Turn() {
 }
 
 Async<CorruptKeys::Checked> CorruptKeys::Check(PartitionId partition, std::function<bool()> wanted) {
-  constexpr size_t kObjectsOfAPage = 4096;
+  constexpr size_t kObjectsPerPage = 4096;
   const uint32_t partitions = shard_->topology().partitions;
   const uint64_t repaired_before = repaired_;
   ObjectScan scan(&shard_->objects, LeafKeyRange(partition, partitions, 0, kTreeLeaves - 1),
                   ObjectScan::Shows::kObjects);
   Status read;
   while (read && !scan.at_end() && wanted()) {
-    auto page = co_await scan.Next(kObjectsOfAPage, shard_->config->background_page_bytes);
+    auto page = co_await scan.Next(kObjectsPerPage, shard_->config->background_page_bytes);
     if (!page) break;
     co_await throttle_->Spend(BytesOf(*page));
     for (size_t i = 0; read && i < page->size(); ++i) read = co_await CheckObject(std::move((*page)[i]));

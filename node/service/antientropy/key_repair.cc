@@ -11,7 +11,7 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kKeysOfAFetch = 512, kBytesOfARepair = 512u << 10;
+constexpr size_t kKeysPerFetch = 512, kRepairBytes = 512u << 10;
 
 using FoundObject = peer::ObjectsFound::Found;
 
@@ -27,7 +27,7 @@ class KeyFetch {
     auto get = comparison_->NewRequest<peer::ObjectsGet>();
     get.set_only_tombstones(shard_->HasFullDisk(shard_->self));
     size_t asked = 0;
-    for (; asked < std::min(keys.size(), kKeysOfAFetch) && get.entries().size() < kBytesOfARepair; ++asked)
+    for (; asked < std::min(keys.size(), kKeysPerFetch) && get.entries().size() < kRepairBytes; ++asked)
       AppendEntry({NameIn(keys[asked].key->storage_key), keys[asked].own_digest}, get.mutable_entries());
     auto answer =
         co_await shard_->peers.Call<peer::ObjectsFound>(comparison_->peer, std::move(get), comparison_->Deadline());
@@ -170,7 +170,7 @@ Async<Status> SendKeys(Comparison* comparison, std::vector<OfferedKey> keys) {
     std::vector<SentObject> objects;
     std::vector<bool> counted;
     size_t bytes = 0;
-    for (; next != keys.end() && bytes < kBytesOfARepair; ++next) {
+    for (; next != keys.end() && bytes < kRepairBytes; ++next) {
       const ReapGeneration reap_generation = shard->generations.Of(next->key->partition);
       Result<Bytes> own = Fail(Errc::kReadOnly, "the peer's disk is full");
       if (!comparison->peer_is_full) own = co_await shard->replica.Read(next->key);
@@ -192,7 +192,7 @@ Async<Status> SendKeys(Comparison* comparison, std::vector<OfferedKey> keys) {
 Async<Result<peer::ObjectsFound>> FindObjects(LocalShard* shard, peer::ObjectsGet get) {
   const Result<std::vector<JournalEntry>> entries = ReadEntries(get.entries());
   std::vector<Bytes> keys;
-  for (size_t i = 0; entries && i < std::min(entries->size(), kKeysOfAFetch); ++i) {
+  for (size_t i = 0; entries && i < std::min(entries->size(), kKeysPerFetch); ++i) {
     const Result<KeyPtr> key = PlaceName((*entries)[i].name, shard->topology());
     if (!key || (*key)->partition != get.range().partition() || (!keys.empty() && (*key)->storage_key <= keys.back()))
       break;
@@ -202,7 +202,7 @@ Async<Result<peer::ObjectsFound>> FindObjects(LocalShard* shard, peer::ObjectsGe
     co_return Fail(Errc::kInvalidArgument, "fetch: the keys are too many, or do not ascend within the partition");
   peer::ObjectsFound answer;
   answer.set_reap_generation(shard->generations.Of(get.range().partition()));
-  for (auto& stored : co_await shard->objects.GetMany(std::move(keys), kBytesOfARepair)) {
+  for (auto& stored : co_await shard->objects.GetMany(std::move(keys), kRepairBytes)) {
     if (!stored && stored.error().code != Errc::kCorrupt) co_return Fail(std::move(stored.error()));
     const uint32_t place = answer.answered();
     answer.set_answered(place + 1);
@@ -219,7 +219,7 @@ Async<Result<peer::ObjectsFound>> FindObjects(LocalShard* shard, peer::ObjectsGe
       found->set_kind(FoundObject::WITHHELD);
       continue;
     }
-    const bool is_head = IsHeadOfRecords(**stored), is_small = (*stored)->size() <= kBytesOfARepair;
+    const bool is_head = IsHeadOfRecords(**stored), is_small = (*stored)->size() <= kRepairBytes;
     found->set_kind(is_small && !is_head ? FoundObject::OBJECT : FoundObject::LARGE);
     if (is_small || is_head) found->set_object(std::move(**stored));
   }

@@ -131,7 +131,7 @@ Async<> Pull::PassOverOwn(uint64_t began, uint64_t ended, LastDigests* entries) 
   const Bytes end = ChunkKey(partition_, ended + kApartMicros + Journal::kCloseAfterMax.count());
   for (int pages = 0; pages < kPagesMax && !entries->empty(); ++pages) {
     const auto page = co_await shard_->env.storage->ScanNames(
-        {begin, end, /*backward=*/false, Journal::kChunksOfAPage, Journal::kBytesOfAPage});
+        {begin, end, /*backward=*/false, Journal::kChunksPerPage, Journal::kPageBytes});
     if (!page) co_return;
     for (const KeyValue& stored : *page) {
       const Result<JournalChunk> chunk = DecodeChunk(stored.value);
@@ -145,7 +145,7 @@ Async<> Pull::PassOverOwn(uint64_t began, uint64_t ended, LastDigests* entries) 
       }
     }
     co_await comparison_->reader.throttle->Spend(BytesOf(*page));
-    if (!IsFull(*page, Journal::kChunksOfAPage, Journal::kBytesOfAPage)) co_return;
+    if (!IsFull(*page, Journal::kChunksPerPage, Journal::kPageBytes)) co_return;
     begin = page->back().key + '\0';
   }
 }

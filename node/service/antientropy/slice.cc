@@ -33,7 +33,7 @@ uint64_t Slice::SumOf(Span span) const {
 }
 
 Async<Result<Slice>> ReadSlice(SliceReader reader, SliceWanted wanted) {
-  constexpr size_t kObjectsOfAPage = 4096, kEntryBytesMax = 512u << 10;
+  constexpr size_t kObjectsPerPage = 4096, kEntryBytesMax = 512u << 10;
   LocalShard* const shard = reader.shard;
   const uint32_t partitions = shard->topology().partitions;
   ObjectScan scan(&shard->objects, KeyRangeOf(wanted.span), ObjectScan::Shows::kDigests);
@@ -46,7 +46,7 @@ Async<Result<Slice>> ReadSlice(SliceReader reader, SliceWanted wanted) {
   const size_t page_bytes = std::min<uint64_t>(shard->config->background_page_bytes, wanted.bytes_max);
   uint64_t bytes = 0, point = 0;
   for (bool full = false, ended = false; !ended && !scan.at_end();) {
-    const auto page = co_await scan.Next(std::min(kObjectsOfAPage, wanted.keys_max + 1), page_bytes);
+    const auto page = co_await scan.Next(std::min(kObjectsPerPage, wanted.keys_max + 1), page_bytes);
     if (!page) co_return Fail(page.error());
     for (const KeyValue& stored : *page) {
       // The objects of one point stay together.

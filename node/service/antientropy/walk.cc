@@ -7,7 +7,7 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kKeysOfASlice = 1u << 16, kKeysOfASliceLeaf = 32, kKeysOfAListing = 2048;
+constexpr size_t kKeysPerSlice = 1u << 16, kKeysPerSliceLeaf = 32, kKeysPerListing = 2048;
 
 Span SpanOfPartition(const ShardContext& shard, PartitionId partition) {
   return SpanOfLeaves(partition, shard.topology().partitions);
@@ -49,7 +49,7 @@ struct ComparedSlice {
 };
 
 Async<Result<ComparedSlice>> CompareSlice(Comparison* comparison, Span span) {
-  SliceWanted wanted{span, comparison->excluded, /*with_entries=*/false, kKeysOfASlice,
+  SliceWanted wanted{span, comparison->excluded, /*with_entries=*/false, kKeysPerSlice,
                      comparison->shard->config->anti_entropy_bytes_max};
   const Result<Slice> own = co_await ReadSlice(comparison->reader, std::move(wanted));
   if (!own) co_return Fail(own.error());
@@ -122,7 +122,7 @@ Async<Status> RepairSpan(Comparison* comparison, Span span) {
     if (!theirs) co_return Fail(theirs.error());
     NoteUnreadable(comparison, *theirs);
     SliceWanted wanted{
-        {span.first, theirs->last()}, comparison->excluded, /*with_entries=*/true, 2 * kKeysOfAListing, UINT64_MAX};
+        {span.first, theirs->last()}, comparison->excluded, /*with_entries=*/true, 2 * kKeysPerListing, UINT64_MAX};
     const Result<Slice> own = co_await ReadSlice(comparison->reader, std::move(wanted));
     if (!own) co_return Fail(own.error());
     const Topology& topology = comparison->shard->topology();
@@ -142,7 +142,7 @@ void AddLeaves(const Slice& slice, peer::WalkStep* step) {
   for (auto item = slice.items.begin(); item != slice.items.end(); ++item) {
     sum += item->fingerprint;
     const auto next = std::next(item);
-    if (++keys < kKeysOfASliceLeaf || next == slice.items.end() || next->point == item->point) continue;
+    if (++keys < kKeysPerSliceLeaf || next == slice.items.end() || next->point == item->point) continue;
     step->add_leaf_lasts(item->point);
     step->add_leaf_hashes(std::exchange(sum, 0));
     keys = 0;
@@ -200,7 +200,7 @@ Async<Result<peer::WalkStep>> AnswerWalk(SliceReader reader, peer::WalkGet get) 
   SliceWanted wanted{span,
                      {get.excluded().begin(), get.excluded().end()},
                      /*with_entries=*/!get.has_root(),
-                     get.has_root() ? 2 * kKeysOfASlice : kKeysOfAListing,
+                     get.has_root() ? 2 * kKeysPerSlice : kKeysPerListing,
                      2 * shard.config->anti_entropy_bytes_max,
                      shard.Now() + shard.config->anti_entropy_timeout / 4};
   Result<Slice> slice = co_await ReadSlice(std::move(reader), std::move(wanted));

@@ -26,25 +26,25 @@
 namespace dynamo {
 namespace {
 
-constexpr Duration kTreeTimeout = std::chrono::hours(24);
+constexpr Duration kPartTimeout = std::chrono::hours(24);
 constexpr Duration kCheckOwnerEvery = std::chrono::seconds(10);
 constexpr Duration kCheckTimeout = std::chrono::seconds(5);
-constexpr int kFailedChecksMax = 6;  // In a row. Then the tree is given to another owner.
+constexpr int kFailedChecksMax = 6;  // In a row. Then the part is given to another owner.
 constexpr Duration kReadTablesFor = std::chrono::minutes(1);
 constexpr Duration kRetryAfter = std::chrono::seconds(10);
-constexpr Duration kRetryFor = std::chrono::minutes(10);  // Since the last tree was written.
-constexpr size_t kTreesAtOnceMax = 1024;
+constexpr Duration kRetryFor = std::chrono::minutes(10);  // Since the last part was written.
+constexpr size_t kPartsAtOnceMax = 1024;
 constexpr size_t kPartitionsNamed = 20;
 
 // Other owners that must have been compared, so that one of them, or the writer, has each write that W nodes stored.
-bool AreEnoughCompared(const peer::BackedUpTree& tree) {
-  const uint32_t w = Resolve(QuorumValue::Quorum(), {}, tree.owners());
-  return tree.compared() + w >= tree.owners();
+bool AreEnoughCompared(const peer::BackedUpPart& part) {
+  const uint32_t w = Resolve(QuorumValue::Quorum(), {}, part.owners());
+  return part.compared() + w >= part.owners();
 }
 
-bool IsComplete(const peer::BackedUpTree& tree) { return tree.unreadable() == 0 && AreEnoughCompared(tree); }
+bool IsComplete(const peer::BackedUpPart& part) { return part.unreadable() == 0 && AreEnoughCompared(part); }
 
-bool IsBetter(const peer::BackedUpTree& a, const peer::BackedUpTree& b) {
+bool IsBetter(const peer::BackedUpPart& a, const peer::BackedUpPart& b) {
   if (AreEnoughCompared(a) != AreEnoughCompared(b)) return AreEnoughCompared(a);
   return a.unreadable() < b.unreadable();
 }
@@ -115,7 +115,7 @@ Async<Status> BackupCreation::Run() {
   co_await ReadParent(*parent);
   // Tables have no hints.
   const bool delivered = is_base_ || co_await hints_.AwaitDelivery(progress_);
-  if (!delivered) AddGap(progress_.get(), DescribeEarlierWrites(hints_.Absent(progress_->job)));
+  if (!delivered) AddWarning(progress_.get(), DescribeEarlierWrites(hints_.Absent(progress_->job)));
   Status done = co_await WriteAll(id, &mark);
   co_await mark.End();
   co_return done;
@@ -132,7 +132,8 @@ Async<Status> BackupCreation::WriteAll(std::string id, RunningMark* mark) {
   for (const peer::BackupType& described : manifest_.types()) {
     const BucketType* const type = node_->shard->topology().FindType(described.name());
     if (type != nullptr && type->life_since != described.life_since())
-      AddGap(progress_.get(), "bucket type " + described.name() + " was deleted and created again during the backup");
+      AddWarning(progress_.get(),
+                 "bucket type " + described.name() + " was deleted and created again during the backup");
   }
   ReportGaps();
   manifest_.set_ended_us(node_->shard->env.clock->WallNow());
@@ -142,17 +143,17 @@ Async<Status> BackupCreation::WriteAll(std::string id, RunningMark* mark) {
 
 Async<Status> BackupCreation::WriteContent() {
   const bool has_tables = std::ranges::count(types_, kTablesType) > 0 && HasTables(node_->shard->topology());
-  if (!has_tables) co_return co_await WriteTrees();
+  if (!has_tables) co_return co_await WriteParts();
   TableCut reader(node_, progress_);
-  const Status written = co_await reader.During(WriteTrees());
+  const Status written = co_await reader.During(WriteParts());
   // Otherwise a gap names the partitions, and a restore leaves the tables unfinished.
   if (written && HasAllItems(manifest_)) {
     Result<peer::TableCut> cut = co_await reader.Finish();
     if (cut) {
       *manifest_.mutable_cut() = *std::move(cut);
     } else {
-      AddGap(progress_.get(),
-             "the tables are not of one instant, and may have parts of transactions: " + cut.error().message);
+      AddWarning(progress_.get(),
+                 "the tables are not of one instant, and may have parts of transactions: " + cut.error().message);
     }
     progress_->cut_us = manifest_.cut().time_us();
   }
@@ -176,10 +177,10 @@ void BackupCreation::DescribeCluster() {
   for (const auto& [name, type] : topology.types) {
     if (type.deleted() || (is_base_ && name != kTablesType)) continue;
     if (topology.sites.IsStale(name)) {
-      AddGap(progress_.get(), DescribeStaleType(name));
+      AddWarning(progress_.get(), DescribeStaleType(name));
       continue;
     }
-    if (AwaitsDataOfOtherSites(topology.sites, name)) AddGap(progress_.get(), DescribeUnseededType(name));
+    if (AwaitsDataOfOtherSites(topology.sites, name)) AddWarning(progress_.get(), DescribeUnseededType(name));
     types_.push_back(name);
     peer::BackupType* described = manifest_.add_types();
     described->set_name(name);
@@ -242,14 +243,14 @@ Async<> BackupCreation::ReadParent(std::string id) {
   manifest_.set_parent(id);
 }
 
-void BackupCreation::AddIndexesInParent(const Tree& tree, peer::BackupTree* request) const {
-  // Release 0.2.0 writes one index for a tree of any size, which may not fit into memory.
+void BackupCreation::AddIndexesInParent(const Part& part, peer::BackupPart* request) const {
+  // Release 0.2.0 writes one index for a part of any size, which may not fit into memory.
   const uint64_t objects_max = 4 * node_->shard->config->backup_index_objects;
-  for (const peer::BackedUpTree& part : parent_.trees()) {
-    if (part.partition() != tree.partition || part.n_val() != tree.n_val ||
-        part.consistent_type() != tree.consistent_type || part.index().empty() || part.objects() > objects_max)
+  for (const peer::BackedUpPart& section : parent_.parts()) {
+    if (section.partition() != part.partition || section.n_val() != part.n_val ||
+        section.consistent_type() != part.consistent_type || section.index().empty() || section.objects() > objects_max)
       continue;
-    request->parent().empty() ? request->set_parent(part.index()) : request->add_later_parents(part.index());
+    request->parent().empty() ? request->set_parent(section.index()) : request->add_later_parents(section.index());
   }
 }
 
@@ -266,110 +267,110 @@ Async<Result<BackupCreation::ActiveTables>> BackupCreation::ReadActiveTables() {
 Async<> BackupCreation::NoteWholeTables(Result<ActiveTables> before) {
   peer::WholeTables& whole = *manifest_.mutable_whole_tables();
   const Result<ActiveTables> after = co_await ReadActiveTables();
-  if (!after) co_return AddGap(progress_.get(), "no table is known to be whole: " + after.error().message);
+  if (!after) co_return AddWarning(progress_.get(), "no table is known to be whole: " + after.error().message);
   for (const auto& [id, is_restored] : *after) {
     if (!is_restored || (before && before->contains(id))) whole.add_ids(id);
   }
 }
 
-// ---- Trees
+// ---- Parts
 
-std::vector<BackupCreation::Tree> BackupCreation::TreesOf(PartitionId partition,
+std::vector<BackupCreation::Part> BackupCreation::PartsOf(PartitionId partition,
                                                           const std::vector<std::string>& types) const {
   const std::map<std::string, BucketType>& now = node_->shard->topology().types;
-  std::map<std::pair<uint32_t, std::string>, Tree> trees;
+  std::map<std::pair<uint32_t, std::string>, Part> parts;
   for (const std::string& name : types) {
     const auto type = now.find(name);
     if (type == now.end()) continue;
     const uint32_t n_val = PlacedBy(type->second);
     const std::string alone = type->second.consistent() ? name : "";
-    Tree& tree = trees.try_emplace({n_val, alone}, Tree{partition, n_val, {}, {}, alone}).first->second;
-    tree.types.push_back(name);
+    Part& part = parts.try_emplace({n_val, alone}, Part{partition, n_val, {}, {}, alone}).first->second;
+    part.types.push_back(name);
   }
-  std::vector<Tree> all;
-  for (auto& [kind, tree] : trees) all.push_back(std::move(tree));
+  std::vector<Part> all;
+  for (auto& [kind, part] : parts) all.push_back(std::move(part));
   return all;
 }
 
-Async<Status> BackupCreation::WriteTrees() {
+Async<Status> BackupCreation::WriteParts() {
   ShardContext& shard = *node_->shard;
-  std::vector<Tree> trees;
+  std::vector<Part> parts;
   for (PartitionId partition = 0; partition < manifest_.partitions(); ++partition) {
-    for (Tree& tree : TreesOf(partition, types_)) trees.push_back(std::move(tree));
+    for (Part& part : PartsOf(partition, types_)) parts.push_back(std::move(part));
   }
-  progress_->trees = trees.size();
+  progress_->parts = parts.size();
   progress_->error.clear();
   TimePoint give_up = shard.Now() + kRetryFor;
-  while (!trees.empty()) {
-    const uint64_t done_before = progress_->trees_done;
-    co_await WriteEach(std::move(trees));
+  while (!parts.empty()) {
+    const uint64_t done_before = progress_->parts_done;
+    co_await WriteEach(std::move(parts));
     const Status goes_on = CheckCancelled(*progress_);
     if (!goes_on) co_return goes_on;
     // Otherwise this node alone would write to a folder that nobody knows.
     if (!others_wrote_ && !other_folder_.empty()) co_return Fail(Errc::kStorage, other_folder_);
-    trees = std::exchange(failed_, {});
-    if (trees.empty()) break;
-    if (progress_->trees_done > done_before) give_up = shard.Now() + kRetryFor;
-    const bool may_pass = std::ranges::any_of(trees, [](const Tree& tree) { return MayPass(tree.error); });
-    const bool hopeless = progress_->trees_done == done_before && !may_pass;
+    parts = std::exchange(failed_, {});
+    if (parts.empty()) break;
+    if (progress_->parts_done > done_before) give_up = shard.Now() + kRetryFor;
+    const bool may_pass = std::ranges::any_of(parts, [](const Part& part) { return MayPass(part.error); });
+    const bool hopeless = progress_->parts_done == done_before && !may_pass;
     if (hopeless || shard.Now() >= give_up) break;
-    progress_->error = trees.front().error.message;
+    progress_->error = parts.front().error.message;
     co_await shard.env.Sleep(kRetryAfter);
   }
-  if (progress_->trees_done == 0) co_return Fail(trees.front().error);
-  for (const Tree& tree : trees) gaps_["no owner has written it: " + tree.error.message].insert(tree.partition);
+  if (progress_->parts_done == 0) co_return Fail(parts.front().error);
+  for (const Part& part : parts) gaps_["no owner has written it: " + part.error.message].insert(part.partition);
   co_return Status{};
 }
 
-Async<> BackupCreation::WriteEach(std::vector<Tree> trees) {
-  for (Tree& tree : trees) queue_.push_back(std::move(tree));
+Async<> BackupCreation::WriteEach(std::vector<Part> parts) {
+  for (Part& part : parts) queue_.push_back(std::move(part));
   TaskGroup workers(node_->shard->env.scope);
-  for (size_t i = std::min(queue_.size(), TreesAtOnce()); i > 0; --i) workers.Spawn(Work(this));
+  for (size_t i = std::min(queue_.size(), PartsAtOnce()); i > 0; --i) workers.Spawn(Work(this));
   co_await workers.WaitAll();
 }
 
 Async<> BackupCreation::Work(BackupCreation* self) {
   while (!self->queue_.empty() && !self->progress_->cancelled) {
-    Tree tree = std::move(self->queue_.front());
+    Part part = std::move(self->queue_.front());
     self->queue_.pop_front();
-    co_await self->WriteTree(std::move(tree));
+    co_await self->WritePart(std::move(part));
   }
 }
 
 // As many as all nodes write at once.
-size_t BackupCreation::TreesAtOnce() const {
+size_t BackupCreation::PartsAtOnce() const {
   const ClusterView& view = *node_->shard->view();
-  size_t trees = 0;
+  size_t parts = 0;
   for (const auto& [id, info] : view.nodes) {
-    if (view.IsUp(id)) trees += BackupSource::kTreesAtOnce * std::max<size_t>(info.shards, 1);
+    if (view.IsUp(id)) parts += BackupSource::kPartsAtOnce * std::max<size_t>(info.shards, 1);
   }
-  return std::clamp<size_t>(trees, 1, kTreesAtOnceMax);
+  return std::clamp<size_t>(parts, 1, kPartsAtOnceMax);
 }
 
 // What one owner cannot read or compare, another may.
-Async<> BackupCreation::WriteTree(Tree tree) {
+Async<> BackupCreation::WritePart(Part part) {
   ShardContext& shard = *node_->shard;
-  std::optional<peer::BackedUpTree> best;
+  std::optional<peer::BackedUpPart> best;
   bool best_is_outdated = false;
   std::set<NodeId> asked;
   while ((!best || !IsComplete(*best)) && !progress_->cancelled) {
-    std::vector<Tree> now = TreesOf(tree.partition, tree.types);
-    if (now.size() != 1 || now.front().n_val != tree.n_val) {
+    std::vector<Part> now = PartsOf(part.partition, part.types);
+    if (now.size() != 1 || now.front().n_val != part.n_val) {
       // The N of a type has changed.
-      progress_->trees += now.size() - 1;
+      progress_->parts += now.size() - 1;
       std::ranges::move(now, std::back_inserter(queue_));
       co_return;
     }
-    const NodeId owner = NextOwner(tree, asked);
+    const NodeId owner = NextOwner(part, asked);
     if (!owner) break;
     asked.insert(owner);
-    const bool by_leader = !tree.consistent_type.empty();
+    const bool by_leader = !part.consistent_type.empty();
     const std::set<NodeId> lacking = by_leader ? std::set<NodeId>() : hints_.Owners();
-    Result<peer::BackedUpTree> written = co_await Ask(owner, RequestFor(tree));
+    Result<peer::BackedUpPart> written = co_await Ask(owner, RequestFor(part));
     if (written) {
       // An owner that came back meanwhile may have been compared before it got its hints.
       const auto behind =
-          static_cast<uint32_t>(std::ranges::count_if(shard.OwnersOf(tree.partition, tree.n_val), [&](NodeId one) {
+          static_cast<uint32_t>(std::ranges::count_if(shard.OwnersOf(part.partition, part.n_val), [&](NodeId one) {
             return lacking.contains(one) && shard.IsUp(one);
           }));
       written->set_compared(written->compared() - std::min(written->compared(), behind));
@@ -382,61 +383,61 @@ Async<> BackupCreation::WriteTree(Tree tree) {
       continue;
     }
     if (by_leader && written.error().code == Errc::kNotOwner) {
-      if (tree.error.message.empty()) tree.error = {Errc::kUnavailable, "no owner leads the partition"};
+      if (part.error.message.empty()) part.error = {Errc::kUnavailable, "no owner leads the partition"};
       continue;
     }
-    tree.error = {written.error().code,
+    part.error = {written.error().code,
                   fmt::format("node {}: {}", MemberNameOf(*node_->shard, owner), written.error().message)};
-    if (tree.error.code == Errc::kNotFound) other_folder_ = tree.error.message;
-    shard.env.log.Warn("backup_tree_failed backup={} partition={} n={} error={}", manifest_.id(), tree.partition,
-                       tree.n_val, Quoted(tree.error.message));
+    if (part.error.code == Errc::kNotFound) other_folder_ = part.error.message;
+    shard.env.log.Warn("backup_tree_failed backup={} partition={} n={} error={}", manifest_.id(), part.partition,
+                       part.n_val, Quoted(part.error.message));
     // It may have another topology.
     if (shard.catch_up) static_cast<void>(co_await shard.catch_up());
   }
   if (best_is_outdated)
-    gaps_["acknowledged writes may be missing, because their owner has not got its hints"].insert(tree.partition);
+    gaps_["acknowledged writes may be missing, because their owner has not got its hints"].insert(part.partition);
   if (best) co_return OnWritten(std::move(*best));
-  if (asked.empty()) tree.error = {Errc::kUnavailable, "all are down"};
-  failed_.push_back(std::move(tree));
+  if (asked.empty()) part.error = {Errc::kUnavailable, "all are down"};
+  failed_.push_back(std::move(part));
 }
 
-NodeId BackupCreation::NextOwner(const Tree& tree, const std::set<NodeId>& asked) {
+NodeId BackupCreation::NextOwner(const Part& part, const std::set<NodeId>& asked) {
   ShardContext& shard = *node_->shard;
   const std::set<NodeId> lacking = hints_.Owners();
   const auto rank = [&](NodeId owner) {
     return std::tuple(lacking.contains(owner), shard.HasFullDisk(owner), writing_[owner]);
   };
   NodeId next;
-  for (const NodeId owner : shard.OwnersOf(tree.partition, tree.n_val)) {
+  for (const NodeId owner : shard.OwnersOf(part.partition, part.n_val)) {
     if (asked.contains(owner) || !shard.IsUp(owner)) continue;
-    if (!tree.consistent_type.empty()) return owner;
+    if (!part.consistent_type.empty()) return owner;
     if (!next || rank(owner) < rank(next)) next = owner;
   }
   return next;
 }
 
-peer::BackupTree BackupCreation::RequestFor(const Tree& tree) const {
-  peer::BackupTree request;
-  ToProto(*node_->shard, {tree.partition, tree.n_val}, request.mutable_range());
+peer::BackupPart BackupCreation::RequestFor(const Part& part) const {
+  peer::BackupPart request;
+  ToProto(*node_->shard, {part.partition, part.n_val}, request.mutable_range());
   request.set_url(progress_->job.url);
   request.set_backup(manifest_.id());
   request.set_in_parts(true);
   request.set_id(node_->shard->env.random->Secret());
-  AddIndexesInParent(tree, &request);
-  for (const std::string& type : tree.types) request.add_types(type);
+  AddIndexesInParent(part, &request);
+  for (const std::string& type : part.types) request.add_types(type);
   return request;
 }
 
-Async<Result<peer::BackedUpTree>> BackupCreation::Ask(NodeId owner, peer::BackupTree request) {
+Async<Result<peer::BackedUpPart>> BackupCreation::Ask(NodeId owner, peer::BackupPart request) {
   ShardContext& shard = *node_->shard;
   ++writing_[owner];
-  peer::BackupTreeCheck check;
+  peer::BackupPartCheck check;
   *check.mutable_range() = request.range();
   check.set_id(request.id());
-  const TimePoint deadline = shard.Now() + kTreeTimeout;
+  const TimePoint deadline = shard.Now() + kPartTimeout;
   auto call = owner == shard.self ? WriteHere(node_, std::move(request), deadline)
-                                  : node_->peers->Call<peer::BackedUpTree>(owner, std::move(request), deadline);
-  const Awaited<Result<peer::BackedUpTree>> answer(shard.env.scope);
+                                  : node_->peers->Call<peer::BackedUpPart>(owner, std::move(request), deadline);
+  const Awaited<Result<peer::BackedUpPart>> answer(shard.env.scope);
   shard.env.scope->Spawn(PassResult(std::move(call), answer));
 
   // The connection stays if the owner hangs, and may stay if the request or its answer is lost.
@@ -452,13 +453,13 @@ Async<Result<peer::BackedUpTree>> BackupCreation::Ask(NodeId owner, peer::Backup
     failed_checks = is_at_work ? 0 : failed_checks + 1;
   }
 
-  Result<peer::BackedUpTree> written = answer.Take();
+  Result<peer::BackedUpPart> written = answer.Take();
   // An owner that has failed is asked less, since it may fail again, and only after long.
   if (written || written.error().code == Errc::kNotOwner) --writing_[owner];
   co_return written;
 }
 
-Async<bool> BackupCreation::IsAtWork(NodeId owner, peer::BackupTreeCheck check) {
+Async<bool> BackupCreation::IsAtWork(NodeId owner, peer::BackupPartCheck check) {
   ShardContext& shard = *node_->shard;
   if (owner == shard.self) co_return true;
   if (!shard.Supports(owner, kRelease040Version)) co_return shard.IsUp(owner);
@@ -466,48 +467,48 @@ Async<bool> BackupCreation::IsAtWork(NodeId owner, peer::BackupTreeCheck check) 
   co_return confirmed.has_value();
 }
 
-Async<Result<peer::BackedUpTree>> BackupCreation::WriteHere(const BackupNode* node, peer::BackupTree request,
+Async<Result<peer::BackedUpPart>> BackupCreation::WriteHere(const BackupNode* node, peer::BackupPart request,
                                                             TimePoint deadline) {
   ShardContext& shard = *node->shard;
   const ShardIndex index = shard.ShardOf(request.range().partition());
   BackupSource* source = node->sources[index];
-  ShardWork<Result<peer::BackedUpTree>> work = [source, request = std::move(request)] {
+  ShardWork<Result<peer::BackedUpPart>> work = [source, request = std::move(request)] {
     return source->Write(request);
   };
-  co_return co_await CallShard<Result<peer::BackedUpTree>>(shard.env, source->env(), index, deadline, std::move(work));
+  co_return co_await CallShard<Result<peer::BackedUpPart>>(shard.env, source->env(), index, deadline, std::move(work));
 }
 
-void BackupCreation::OnWritten(peer::BackedUpTree tree) {
-  ++progress_->trees_done;
+void BackupCreation::OnWritten(peer::BackedUpPart part) {
+  ++progress_->parts_done;
   progress_->error.clear();
 
-  if (!AreEnoughCompared(tree)) {
+  if (!AreEnoughCompared(part)) {
     gaps_[fmt::format("acknowledged writes may be missing, because only {} of {} owners could be compared",
-                      tree.compared() + 1, tree.owners())]
-        .insert(tree.partition());
+                      part.compared() + 1, part.owners())]
+        .insert(part.partition());
   }
-  if (tree.unreadable() > 0) gaps_["some objects are damaged on all owners that are up"].insert(tree.partition());
-  std::vector<peer::BackedUpTree> parts(1);
-  for (peer::BackedUpTree& later : *tree.mutable_later_parts()) {
-    later.set_partition(tree.partition());
-    later.set_n_val(tree.n_val());
-    later.set_compared(tree.compared());
-    later.set_owners(tree.owners());
-    later.set_consistent_type(tree.consistent_type());
-    parts.push_back(std::move(later));
+  if (part.unreadable() > 0) gaps_["some objects are damaged on all owners that are up"].insert(part.partition());
+  std::vector<peer::BackedUpPart> sections(1);
+  for (peer::BackedUpPart& later : *part.mutable_later_parts()) {
+    later.set_partition(part.partition());
+    later.set_n_val(part.n_val());
+    later.set_compared(part.compared());
+    later.set_owners(part.owners());
+    later.set_consistent_type(part.consistent_type());
+    sections.push_back(std::move(later));
   }
-  tree.clear_later_parts();
-  parts.front() = std::move(tree);
-  for (peer::BackedUpTree& part : parts) {
-    progress_->objects += part.objects();
-    progress_->bytes += part.bytes();
-    progress_->bytes_written += part.bytes_written();
-    *manifest_.add_trees() = std::move(part);
+  part.clear_later_parts();
+  sections.front() = std::move(part);
+  for (peer::BackedUpPart& section : sections) {
+    progress_->objects += section.objects();
+    progress_->bytes += section.bytes();
+    progress_->bytes_written += section.bytes_written();
+    *manifest_.add_parts() = std::move(section);
   }
 }
 
 void BackupCreation::ReportGaps() {
-  for (const auto& [what, partitions] : gaps_) AddGap(progress_.get(), Describe(partitions) + ": " + what);
+  for (const auto& [what, partitions] : gaps_) AddWarning(progress_.get(), Describe(partitions) + ": " + what);
   for (const std::string& gap : progress_->gaps) manifest_.add_gaps(gap);
 }
 

@@ -32,52 +32,52 @@ class BackupCreation {
 
  private:
   // The objects of these types in one partition. All types have the same N.
-  struct Tree {
+  struct Part {
     PartitionId partition = 0;
     uint32_t n_val = 0;
     std::vector<std::string> types;
     Error error;                       // Of the last owner that was asked.
     std::string consistent_type = {};  // Not empty: the only one of `types`.
   };
-  // Grouped by N. Each consistent type has a tree of its own, since its leader writes the tree.
-  std::vector<Tree> TreesOf(PartitionId partition, const std::vector<std::string>& types) const;
+  // Grouped by N. Each consistent type has a part of its own, since its leader writes the part.
+  std::vector<Part> PartsOf(PartitionId partition, const std::vector<std::string>& types) const;
 
   void DescribeCluster();
   Async<Status> CheckFolder();
   // Finds the backup whose packs can be used again; empty: none.
   Async<Result<std::string>> ChooseParent();
   Async<> ReadParent(std::string id);
-  void AddIndexesInParent(const Tree& tree, peer::BackupTree* request) const;
+  void AddIndexesInParent(const Part& part, peer::BackupPart* request) const;
 
   // The content, and then the manifest.
   Async<Status> WriteAll(std::string id, RunningMark* mark);
-  // All trees, and the cut of the tables.
+  // All parts, and the cut of the tables.
   Async<Status> WriteContent();
 
   // Without a cut, the catalog and the items are of different instants. So the tables are read before and after all
-  // trees.
+  // parts.
   using ActiveTables = std::map<uint64_t, bool>;
   Async<Result<ActiveTables>> ReadActiveTables();
   Async<> NoteWholeTables(Result<ActiveTables> before);
 
-  // Each tree until an owner has written it, or none could for a while.
-  Async<Status> WriteTrees();
-  // Each tree once, many at a time.
-  Async<> WriteEach(std::vector<Tree> trees);
+  // Each part until an owner has written it, or none could for a while.
+  Async<Status> WriteParts();
+  // Each part once, many at a time.
+  Async<> WriteEach(std::vector<Part> parts);
   static Async<> Work(BackupCreation* self);
-  Async<> WriteTree(Tree tree);
-  size_t TreesAtOnce() const;
-  // Of those that are up and not in `asked`, the one that writes the fewest trees now. Owners that may have missed
+  Async<> WritePart(Part part);
+  size_t PartsAtOnce() const;
+  // Of those that are up and not in `asked`, the one that writes the fewest parts now. Owners that may have missed
   // writes come last. For a consistent type, the first one, which usually leads. None: all were asked.
-  NodeId NextOwner(const Tree& tree, const std::set<NodeId>& asked);
-  peer::BackupTree RequestFor(const Tree& tree) const;
+  NodeId NextOwner(const Part& part, const std::set<NodeId>& asked);
+  peer::BackupPart RequestFor(const Part& part) const;
   // kUnavailable: the job is cancelled, or the owner has not confirmed for a minute that it works on the request.
-  Async<Result<peer::BackedUpTree>> Ask(NodeId owner, peer::BackupTree request);
-  Async<bool> IsAtWork(NodeId owner, peer::BackupTreeCheck check);
+  Async<Result<peer::BackedUpPart>> Ask(NodeId owner, peer::BackupPart request);
+  Async<bool> IsAtWork(NodeId owner, peer::BackupPartCheck check);
   // `node` outlives it.
-  static Async<Result<peer::BackedUpTree>> WriteHere(const BackupNode* node, peer::BackupTree request,
+  static Async<Result<peer::BackedUpPart>> WriteHere(const BackupNode* node, peer::BackupPart request,
                                                      TimePoint deadline);
-  void OnWritten(peer::BackedUpTree tree);
+  void OnWritten(peer::BackedUpPart part);
   void ReportGaps();
 
   const BackupNode* node_;
@@ -88,9 +88,9 @@ class BackupCreation {
   std::vector<std::string> types_;
   EarlierHints hints_;
 
-  std::deque<Tree> queue_;
-  std::vector<Tree> failed_;
-  std::map<NodeId, int> writing_;                      // Number of trees.
+  std::deque<Part> queue_;
+  std::vector<Part> failed_;
+  std::map<NodeId, int> writing_;                      // Number of parts.
   bool others_wrote_ = false;                          // To the folder of this node.
   std::string other_folder_;                           // Error of a node that has another one.
   std::map<std::string, std::set<PartitionId>> gaps_;  // By what is wrong.

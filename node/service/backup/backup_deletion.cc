@@ -24,13 +24,13 @@ Async<Result<std::vector<std::string>>> FilesOf(BackupStoragePtr storage) {
 }
 
 Async<Status> DeleteAll(BackupStoragePtr storage, std::vector<std::string> files, BackupProgressPtr progress) {
-  progress->trees = files.size();
+  progress->parts = files.size();
   for (const std::string& file : files) {
     const Status goes_on = CheckCancelled(*progress);
     if (!goes_on) co_return goes_on;
     const Status deleted = co_await storage->Delete(file);
     if (!deleted) co_return deleted;
-    ++progress->trees_done;
+    ++progress->parts_done;
   }
   co_return Status{};
 }

@@ -35,7 +35,7 @@ using BackupProgressPtr = std::shared_ptr<BackupProgress>;
 
 inline constexpr size_t kBackupGapsMax = 100;
 // Leaves out what exceeds kBackupGapsMax, and says so.
-inline void AddGap(BackupProgress* progress, std::string gap) {
+inline void AddWarning(BackupProgress* progress, std::string gap) {
   if (progress->gaps.size() < kBackupGapsMax) progress->gaps.push_back(std::move(gap));
   if (progress->gaps.size() == kBackupGapsMax) progress->gaps.back() = "more, which are not listed";
 }
@@ -48,7 +48,7 @@ inline std::string MemberNameOf(const ShardContext& shard, NodeId node) {
 
 // An error if the job was cancelled before all its parts were done.
 inline Status CheckCancelled(const BackupProgress& progress) {
-  const bool complete = progress.trees > 0 && progress.trees_done >= progress.trees;
+  const bool complete = progress.parts > 0 && progress.parts_done >= progress.parts;
   if (!progress.cancelled || complete) return {};
   return Fail(Errc::kUnavailable, "cancelled");
 }

@@ -18,29 +18,29 @@ BackupSource::BackupSource(LocalShard* shard, AntiEntropy* anti_entropy, consist
       groups_(groups),
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
       turns_(shard->env.scope, kWaitingMax) {
-  handlers->Add(this, &BackupSource::OnBackupTree);
+  handlers->Add(this, &BackupSource::OnBackupPart);
   handlers->Add(this, &BackupSource::OnCheck);
 }
 
-void BackupSource::OnBackupTree(NodeId /*from*/, peer::BackupTree request, PeerReply<peer::BackedUpTree> reply) {
+void BackupSource::OnBackupPart(NodeId /*from*/, peer::BackupPart request, PeerReply<peer::BackedUpPart> reply) {
   shard_->env.scope->Spawn(WriteAndReply(std::move(request), std::move(reply)));
 }
 
-Async<> BackupSource::WriteAndReply(peer::BackupTree request, PeerReply<peer::BackedUpTree> reply) {
+Async<> BackupSource::WriteAndReply(peer::BackupPart request, PeerReply<peer::BackedUpPart> reply) {
   const auto id = unanswered_.insert(request.id());
-  Result<peer::BackedUpTree> written = co_await Write(std::move(request));
+  Result<peer::BackedUpPart> written = co_await Write(std::move(request));
   unanswered_.erase(id);
   reply(std::move(written));
 }
 
-void BackupSource::OnCheck(NodeId /*from*/, peer::BackupTreeCheck check, PeerReply<peer::Done> reply) {
+void BackupSource::OnCheck(NodeId /*from*/, peer::BackupPartCheck check, PeerReply<peer::Done> reply) {
   if (!unanswered_.contains(check.id())) return reply(Fail(Errc::kNotFound, "this node has no such request"));
   reply(peer::Done());
 }
 
-Async<Result<peer::BackedUpTree>> BackupSource::Write(peer::BackupTree request) {
+Async<Result<peer::BackedUpPart>> BackupSource::Write(peer::BackupPart request) {
   // Every other partition of this shard waits for the same turn.
-  const uint64_t turn = request.range().partition() / env().link->count() % kTreesAtOnce;
+  const uint64_t turn = request.range().partition() / env().link->count() % kPartsAtOnce;
   const Result<KeyLocks::Guard> guard = co_await turns_.Acquire(Hash128{0, turn});
   if (!guard) co_return Fail(Errc::kOverloaded, "overload: too many parts of backups wait for this node");
   RangeBackup backup(shard_, anti_entropy_, groups_, &throttle_, std::move(request));

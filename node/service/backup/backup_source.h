@@ -1,4 +1,4 @@
-// A shard's part in backups: writes the trees that this node owns when the node that runs the backup asks for them.
+// A shard's part in backups: writes the parts that this node owns when the node that runs the backup asks for them.
 #pragma once
 
 #include <cstdint>
@@ -17,18 +17,18 @@ class BackupSource {
   // All outlive it.
   BackupSource(LocalShard* shard, AntiEntropy* anti_entropy, consistent::Groups* groups, PeerHandlers* handlers);
 
-  // As RangeBackup::Run, once fewer than kTreesAtOnce others are being written. kOverloaded: too many wait.
-  Async<Result<peer::BackedUpTree>> Write(peer::BackupTree request);
+  // As RangeBackup::Run, once fewer than kPartsAtOnce others are being written. kOverloaded: too many wait.
+  Async<Result<peer::BackedUpPart>> Write(peer::BackupPart request);
 
   const ShardEnv& env() const { return shard_->env; }
 
   // While one waits for the storage of the backup, another is read. Each takes the memory of a pack or two.
-  static constexpr uint32_t kTreesAtOnce = 2;
+  static constexpr uint32_t kPartsAtOnce = 2;
 
  private:
-  void OnBackupTree(NodeId from, peer::BackupTree request, PeerReply<peer::BackedUpTree> reply);
-  Async<> WriteAndReply(peer::BackupTree request, PeerReply<peer::BackedUpTree> reply);
-  void OnCheck(NodeId from, peer::BackupTreeCheck check, PeerReply<peer::Done> reply);
+  void OnBackupPart(NodeId from, peer::BackupPart request, PeerReply<peer::BackedUpPart> reply);
+  Async<> WriteAndReply(peer::BackupPart request, PeerReply<peer::BackedUpPart> reply);
+  void OnCheck(NodeId from, peer::BackupPartCheck check, PeerReply<peer::Done> reply);
 
   LocalShard* shard_;
   AntiEntropy* anti_entropy_;

@@ -49,8 +49,8 @@ Async<Result<std::vector<PlaceInLog>>> BackupVerification::FindPinnedPlaces() {
   std::map<std::string, PlaceInLog> of_bases;
   for (const auto& [id, pin] : pins) {
     if (!pin) {
-      AddGap(progress_.get(),
-             fmt::format("pin {} cannot be restored, and DeleteBackup removes it: {}", id, pin.error().message));
+      AddWarning(progress_.get(),
+                 fmt::format("pin {} cannot be restored, and DeleteBackup removes it: {}", id, pin.error().message));
       continue;
     }
     // The log has not reached the pin yet, or a hole came first.
@@ -73,27 +73,27 @@ Async<Status> BackupVerification::CheckPlace(PlaceInLog place) {
   if (Status whole = co_await ExtendCut(shard_, std::move(place), &manifest_); !whole)
     co_return Report("rounds", whole.error());
   const Status checked = co_await CheckAll();
-  for (const peer::BackedUpTree& tree : manifest_.trees()) {
-    for (const peer::BackupPack& pack : tree.packs()) checked_packs_.insert(pack.name());
+  for (const peer::BackedUpPart& part : manifest_.parts()) {
+    for (const peer::BackupPack& pack : part.packs()) checked_packs_.insert(pack.name());
   }
   co_return checked;
 }
 
 Async<Status> BackupVerification::CheckAll() {
-  for (const std::string& gap : manifest_.gaps()) AddGap(progress_.get(), gap);
-  progress_->trees +=
-      static_cast<uint64_t>(manifest_.trees_size()) + static_cast<uint64_t>(manifest_.cut().files_size());
-  for (const peer::BackedUpTree& tree : manifest_.trees()) {
+  for (const std::string& gap : manifest_.gaps()) AddWarning(progress_.get(), gap);
+  progress_->parts +=
+      static_cast<uint64_t>(manifest_.parts_size()) + static_cast<uint64_t>(manifest_.cut().files_size());
+  for (const peer::BackedUpPart& part : manifest_.parts()) {
     const Status goes_on = CheckCancelled(*progress_);
     if (!goes_on) co_return goes_on;
-    const Status checked = co_await CheckTree(tree);
+    const Status checked = co_await CheckPart(part);
     if (!checked) co_return checked;
-    ++progress_->trees_done;
+    ++progress_->parts_done;
   }
   for (const peer::ChangesFile& file : manifest_.cut().files()) {
     if (Status goes_on = CheckCancelled(*progress_); !goes_on) co_return goes_on;
     if (Status checked = co_await CheckChanges(file); !checked) co_return checked;
-    ++progress_->trees_done;
+    ++progress_->parts_done;
   }
   co_return Status{};
 }
@@ -112,27 +112,27 @@ Async<Status> BackupVerification::CheckChanges(peer::ChangesFile file) {
 
 Status BackupVerification::Report(const std::string& file, const Error& error) {
   if (error.code == Errc::kNotFound) {
-    AddGap(progress_.get(), file + " is missing");
+    AddWarning(progress_.get(), file + " is missing");
   } else if (error.code == Errc::kCorrupt || error.code == Errc::kUnsupported) {
     const bool names_file = error.As<NamesBackupFile>() != nullptr;
-    AddGap(progress_.get(), names_file ? error.message : file + ": " + error.message);
+    AddWarning(progress_.get(), names_file ? error.message : file + ": " + error.message);
   } else {
     return Fail(error);
   }
   return {};
 }
 
-Async<Status> BackupVerification::CheckTree(peer::BackedUpTree tree) {
-  if (tree.index().empty()) co_return Status{};
-  auto index = co_await ReadBackupFile<peer::BackupIndex>(storage_, tree.index());
-  if (!index) co_return Report(tree.index(), index.error());
+Async<Status> BackupVerification::CheckPart(peer::BackedUpPart part) {
+  if (part.index().empty()) co_return Status{};
+  auto index = co_await ReadBackupFile<peer::BackupIndex>(storage_, part.index());
+  if (!index) co_return Report(part.index(), index.error());
   index_ = std::move(*index);
   auto entries = EntriesByBlock(index_);
-  if (!entries) co_return Report(tree.index(), entries.error());
+  if (!entries) co_return Report(part.index(), entries.error());
   entries_ = std::move(*entries);
   const auto objects = static_cast<uint64_t>(index_.positions_size());
-  if (objects != tree.objects()) {
-    AddGap(progress_.get(), fmt::format("{} has {} objects instead of {}", tree.index(), objects, tree.objects()));
+  if (objects != part.objects()) {
+    AddWarning(progress_.get(), fmt::format("{} has {} objects instead of {}", part.index(), objects, part.objects()));
   }
   std::vector<Pack> packs(static_cast<size_t>(index_.packs_size()));
   for (int i = 0; i < index_.packs_size(); ++i) packs[static_cast<size_t>(i)].name = index_.packs(i).name();

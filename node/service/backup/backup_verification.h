@@ -34,7 +34,7 @@ class BackupVerification {
   Async<Status> CheckPlace(PlaceInLog place);
   Async<Status> CheckAll();
   Async<Status> CheckChanges(peer::ChangesFile file);
-  Async<Status> CheckTree(peer::BackedUpTree tree);
+  Async<Status> CheckPart(peer::BackedUpPart part);
   Async<Status> CheckPack(Pack pack);
   // kCorrupt: why not.
   Status CheckBlock(std::string_view content, int block);
@@ -48,7 +48,7 @@ class BackupVerification {
   // The packs of a log's earlier bases. Bases share packs, and none uses more of a pack than an earlier one.
   std::set<std::string> checked_packs_;
   peer::BackupManifest manifest_;
-  peer::BackupIndex index_;                     // Of the tree that is being checked.
+  peer::BackupIndex index_;                     // Of the part that is being checked.
   std::vector<std::vector<uint32_t>> entries_;  // Of its blocks.
 };
 

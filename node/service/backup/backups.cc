@@ -210,7 +210,7 @@ Async<Status> Backups::VerifyLatest(BackupStoragePtr storage, BackupProgressPtr 
     BackupVerification verification(node_.shard, place->storage, progress);
     read = co_await verification.RunOnLog(*place);
   } else if (place.error().code == Errc::kCorrupt) {
-    AddGap(progress.get(), place.error().message);
+    AddWarning(progress.get(), place.error().message);
   } else if (place.error().code == Errc::kNotFound) {
     co_return backup;
   } else {

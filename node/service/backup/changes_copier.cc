@@ -64,10 +64,10 @@ class ChangesWriter {
   std::set<uint64_t> tables_;
 };
 
-// Reads one piece page by page.
-class PieceReader {
+// Reads one segment page by page.
+class SegmentReader {
  public:
-  PieceReader(const table::Layout& layout, uint64_t reader, const peer::FeedPiece& wanted)
+  SegmentReader(const table::Layout& layout, uint64_t reader, const peer::FeedSegment& wanted)
       : reader_(reader), wanted_(wanted), copied_(wanted), logged_bytes_(wanted.logged_bytes()) {
     left_ = {.bucket = layout.Bucket(table::BucketKind::kFeeds)};
     left_.KeepAfter(table::EndOfVersion(layout, wanted.partition(), wanted.after()));
@@ -82,7 +82,7 @@ class PieceReader {
     return page;
   }
   // Ends with the last version of which all entries were read.
-  const peer::FeedPiece& copied() const { return copied_; }
+  const peer::FeedSegment& copied() const { return copied_; }
   bool is_done() const { return copied_.through() == wanted_.through(); }
 
   Status AddPage(table::FenceAndPage read, ChangesWriter* writer) {
@@ -114,15 +114,15 @@ class PieceReader {
   }
 
   uint64_t reader_;
-  peer::FeedPiece wanted_, copied_;
+  peer::FeedSegment wanted_, copied_;
   uint64_t logged_bytes_;
   table::Range left_;
 };
 
-std::vector<PartitionId> PartitionsOf(const std::deque<PieceReader*>& pieces) {
+std::vector<PartitionId> PartitionsOf(const std::deque<SegmentReader*>& segments) {
   std::vector<PartitionId> partitions;
-  partitions.reserve(pieces.size());
-  for (const PieceReader* piece : pieces) partitions.push_back(piece->copied().partition());
+  partitions.reserve(segments.size());
+  for (const SegmentReader* segment : segments) partitions.push_back(segment->copied().partition());
   return partitions;
 }
 
@@ -136,17 +136,17 @@ Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request
   if (!storage) co_return Fail(storage.error());
   if (Status same = co_await CheckSameFolder(*storage, request.proof()); !same) co_return Fail(std::move(same.error()));
   // A file that grows, and the pages.
-  const Result<Headroom::Promise> memory =
+  const Result<Headroom::Reservation> memory =
       co_await shard.memory.AwaitHeadroom(Headroom::Rank::kRequests, 2 * kChangesFileBytes, until);
   if (!memory) co_return Fail(memory.error());
 
-  std::vector<PieceReader> pieces;
-  for (const peer::FeedPiece& piece : request.pieces()) {
-    if (piece.partition() < calls_->layout().partitions() && piece.after() < piece.through())
-      pieces.emplace_back(calls_->layout(), request.reader(), piece);
+  std::vector<SegmentReader> segments;
+  for (const peer::FeedSegment& segment : request.segments()) {
+    if (segment.partition() < calls_->layout().partitions() && segment.after() < segment.through())
+      segments.emplace_back(calls_->layout(), request.reader(), segment);
   }
-  std::deque<PieceReader*> waiting;
-  for (PieceReader& piece : pieces) waiting.push_back(&piece);
+  std::deque<SegmentReader*> waiting;
+  for (SegmentReader& segment : segments) waiting.push_back(&segment);
   peer::ChangesCopied copied;
   ChangesWriter writer(*storage, request.name());
   do {
@@ -156,14 +156,14 @@ Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request
       reads.push_back(calls_->ReadWithFence(waiting[reads.size()]->NextPage(kFeedBytesAtOnce / pages)));
     uint64_t bytes = 0;
     for (Result<table::FenceAndPage>& page : co_await AwaitAll(shard.env.scope, std::move(reads))) {
-      PieceReader* const piece = waiting.front();
+      SegmentReader* const segment = waiting.front();
       waiting.pop_front();
       if (page) bytes += table::BytesOfValues(page->page.records);
-      const Status added = page ? piece->AddPage(*std::move(page), &writer) : Fail(page.error());
+      const Status added = page ? segment->AddPage(*std::move(page), &writer) : Fail(page.error());
       if (!added) {
-        copied.set_error(fmt::format("partition {}: {}", piece->copied().partition(), added.error().message));
-      } else if (!piece->is_done()) {
-        waiting.push_back(piece);
+        copied.set_error(fmt::format("partition {}: {}", segment->copied().partition(), added.error().message));
+      } else if (!segment->is_done()) {
+        waiting.push_back(segment);
       }
     }
     calls_->OnLogProgress(bytes, PartitionsOf(waiting), shard.Now() - began);
@@ -172,8 +172,8 @@ Async<Result<peer::ChangesCopied>> ChangesCopier::Copy(peer::CopyChanges request
     if (Status put = co_await writer.EndFile(&copied); !put) co_return Fail(std::move(put.error()));
   } while (!waiting.empty());
   calls_->OnLogCopied(shard.Now() - began);
-  for (const PieceReader& piece : pieces) {
-    if (piece.copied().through() > piece.copied().after()) *copied.add_pieces() = piece.copied();
+  for (const SegmentReader& segment : segments) {
+    if (segment.copied().through() > segment.copied().after()) *copied.add_segments() = segment.copied();
   }
   co_return copied;
 }

@@ -1,4 +1,4 @@
-// A member's part in a round: copies pieces of feeds into files of changes (docs/dev/recovery.md).
+// A member's part in a round: copies segments of feeds into files of changes (docs/dev/recovery.md).
 #pragma once
 
 #include "node/protocol/backup.pb.h"
@@ -7,10 +7,10 @@
 
 namespace dynamo {
 
-// On shard 0. It reads through the leaders, so any member can copy any piece.
+// On shard 0. It reads through the leaders, so any member can copy any segment.
 class ChangesCopier {
  public:
-  // After this time, the pieces end where they are.
+  // After this time, the segments end where they are.
   static constexpr Duration kCopiesFor = std::chrono::seconds(20);
 
   // Both outlive it.

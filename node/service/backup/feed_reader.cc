@@ -85,13 +85,14 @@ Async<Status> FeedReader::Copy(Seals* seals, peer::CopyChanges request) {
   for (const auto& [partition, sealed] : seals->of_partitions) {
     if (!sealed || !sealed->cursor) continue;
     const bool is_empty = sealed->cursor->logged_bytes == sealed->end.logged_bytes;
-    peer::FeedPiece& piece = is_empty ? *seals->round.add_pieces()
-                                      : *requests.try_emplace(CopierOf(partition), request).first->second.add_pieces();
-    piece.set_partition(partition);
-    piece.set_after(sealed->cursor->version);
-    piece.set_through(sealed->end.version);
-    piece.set_closed(sealed->closed);
-    piece.set_logged_bytes(sealed->cursor->logged_bytes);
+    peer::FeedSegment& segment = is_empty
+                                     ? *seals->round.add_segments()
+                                     : *requests.try_emplace(CopierOf(partition), request).first->second.add_segments();
+    segment.set_partition(partition);
+    segment.set_after(sealed->cursor->version);
+    segment.set_through(sealed->end.version);
+    segment.set_closed(sealed->closed);
+    segment.set_logged_bytes(sealed->cursor->logged_bytes);
   }
   std::vector<Async<Result<peer::ChangesCopied>>> copies;
   copies.reserve(requests.size());
@@ -103,7 +104,7 @@ Async<Status> FeedReader::Copy(Seals* seals, peer::CopyChanges request) {
       continue;
     }
     if (!copied->error().empty()) all = Fail(Errc::kUnavailable, copied->error());
-    seals->round.mutable_pieces()->MergeFrom(copied->pieces());
+    seals->round.mutable_segments()->MergeFrom(copied->segments());
     seals->round.mutable_files()->MergeFrom(copied->files());
   }
   co_return all;
@@ -130,19 +131,19 @@ Async<Result<peer::ChangesCopied>> FeedReader::CopyAt(NodeId member, peer::CopyC
 
 table::Stamp FeedReader::ClosedAfter(const peer::LogRound& round) const {
   std::vector<table::Stamp> closed = closed_;
-  for (const peer::FeedPiece& piece : round.pieces()) {
-    if (piece.partition() < closed.size())
-      closed[piece.partition()] = std::max(closed[piece.partition()], piece.closed());
+  for (const peer::FeedSegment& segment : round.segments()) {
+    if (segment.partition() < closed.size())
+      closed[segment.partition()] = std::max(closed[segment.partition()], segment.closed());
   }
   return std::ranges::min(closed);
 }
 
 void FeedReader::OnStored(const peer::LogRound& round) {
   DYNAMO_CHECK(round.reader() == id_);  // Rule R8.
-  for (const peer::FeedPiece& piece : round.pieces()) {
-    if (piece.partition() >= closed_.size()) continue;
-    closed_[piece.partition()] = std::max(closed_[piece.partition()], piece.closed());
-    passed_[piece.partition()] = {piece.through(), piece.logged_bytes()};
+  for (const peer::FeedSegment& segment : round.segments()) {
+    if (segment.partition() >= closed_.size()) continue;
+    closed_[segment.partition()] = std::max(closed_[segment.partition()], segment.closed());
+    passed_[segment.partition()] = {segment.through(), segment.logged_bytes()};
   }
 }
 

@@ -40,8 +40,8 @@ class FeedReader {
   // All clocks are at least `least` afterwards, and at least the highest clock of the earlier rounds.
   Async<Seals> Seal(table::Stamp least = 0);
 
-  // The second half: adds the pieces and files to the round. `request`: without the reader and the pieces. Partitions
-  // that fail are left out, and the error is that of one of them. `seals` outlives the call.
+  // The second half: adds the segments and files to the round. `request`: without the reader and the segments.
+  // Partitions that fail are left out, and the error is that of one of them. `seals` outlives the call.
   Async<Status> Copy(Seals* seals, peer::CopyChanges request);
 
   // The lowest closed stamp of all partitions, if the round is stored.

@@ -19,7 +19,7 @@ constexpr size_t kPageObjects = 4096;
 }  // namespace
 
 RangeBackup::RangeBackup(LocalShard* shard, AntiEntropy* anti_entropy, consistent::Groups* groups, Throttle* throttle,
-                         peer::BackupTree request)
+                         peer::BackupPart request)
     : shard_(shard),
       anti_entropy_(anti_entropy),
       groups_(groups),
@@ -92,7 +92,7 @@ Async<Result<peer::BackupIndex>> RangeBackup::ReadParent(std::string name) {
   co_return index;
 }
 
-Async<Result<peer::BackedUpTree>> RangeBackup::Run() {
+Async<Result<peer::BackedUpPart>> RangeBackup::Run() {
   const Status may = MayWrite();
   if (!may) co_return Fail(may.error());
   const Status opened = co_await Open();
@@ -216,8 +216,8 @@ Status RangeBackup::OnUnreadable(const Bytes& storage_key) {
   return {};
 }
 
-Async<Status> RangeBackup::Put(std::vector<BackupTreeWriter::File> files) {
-  for (BackupTreeWriter::File& file : files) {
+Async<Status> RangeBackup::Put(std::vector<BackupPartWriter::File> files) {
+  for (BackupPartWriter::File& file : files) {
     const Status put = co_await storage_->Put(std::move(file.name), std::move(file.content));
     if (!put) co_return put;
   }

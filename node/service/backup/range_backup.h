@@ -22,20 +22,20 @@ class RangeBackup {
  public:
   // All outlive it, and it outlives Run.
   RangeBackup(LocalShard* shard, AntiEntropy* anti_entropy, consistent::Groups* groups, Throttle* throttle,
-              peer::BackupTree request);
+              peer::BackupPart request);
 
   // Deleted objects are left out. Those that fail their checksum are counted, and soon repaired. kNotOwner; kConflict:
   // a type has another N; kUnavailable: this node's topology is older than the asking node's; kStorage: this node does
   // not see the folder; others: of the storages.
-  Async<Result<peer::BackedUpTree>> Run();
+  Async<Result<peer::BackedUpPart>> Run();
 
  private:
   Status MayWrite() const;
   Async<Status> Open();
   // An error if the index or one of its packs cannot be used.
   Async<Result<peer::BackupIndex>> ReadParent(std::string name);
-  // Makes the writer that of the part that has this position. A part ends with the part of the parent backup that it
-  // follows, so that both use the same packs, or when its index is long.
+  // Makes the writer that of the section that has this position. A section ends with the section of the parent backup
+  // that it follows, so that both use the same packs, or when its index is long.
   Async<Status> ChoosePart(Hash128 position);
   Async<Status> EndPart();
   // Makes sure that the scans of WriteObjects find all acknowledged writes.
@@ -45,22 +45,22 @@ class RangeBackup {
   Async<Status> Add(KeyValue stored);
   // The backup goes on without the object.
   Status OnUnreadable(const Bytes& storage_key);
-  Async<Status> Put(std::vector<BackupTreeWriter::File> files);
+  Async<Status> Put(std::vector<BackupPartWriter::File> files);
 
   LocalShard* shard_;
   AntiEntropy* anti_entropy_;
   consistent::Groups* groups_;
   Throttle* throttle_;
-  peer::BackupTree request_;
+  peer::BackupPart request_;
   ReplicaRange range_;
   std::set<std::string> types_;
   BackupStoragePtr storage_;
   std::unique_ptr<StorageScanner> snapshot_;  // nullptr: the types are not consistent.
   std::deque<std::string> parents_;           // The indexes that are not read yet.
   peer::BackupIndex parent_;
-  std::optional<BackupTreeWriter> writer_;  // Of the present part.
+  std::optional<BackupPartWriter> writer_;  // Of the present section.
   size_t objects_of_part_ = 0;
-  peer::BackedUpTree result_;
+  peer::BackedUpPart result_;
   uint64_t bytes_read_ = 0;  // Not paid to the throttle yet.
 };
 

@@ -23,10 +23,10 @@ constexpr Duration kHoldTimeout = std::chrono::seconds(15);
 constexpr Duration kHoldAgain = std::chrono::minutes(1);
 constexpr Duration kLookForCancelling = std::chrono::seconds(1);
 constexpr Duration kPieceTimeout = std::chrono::minutes(3);
-constexpr Duration kTryTreeFor = std::chrono::minutes(10);   // Since its last progress.
+constexpr Duration kTryPartFor = std::chrono::minutes(10);   // Since its last progress.
 constexpr Duration kReportAfter = std::chrono::seconds(10);  // Without progress of any.
-constexpr Duration kTryTreeAgain = std::chrono::seconds(1);
-constexpr size_t kTreesPerMember = 2;
+constexpr Duration kTryPartAgain = std::chrono::seconds(1);
+constexpr size_t kPartsPerMember = 2;
 
 BucketType TypeOf(const peer::BackupType& backed_up) {
   BucketType type;
@@ -52,53 +52,53 @@ bool IsKnown(const peer::BackupType& type) {
   return policy && type.datatype() <= static_cast<uint32_t>(CrdtType::kGrowOnlySet);
 }
 
-// A day of the log has many files, so these lack what CompleteTree adds. Those of tables have an empty run.
-std::vector<peer::RestoreTree> TreesOf(const BackupJob& job, const peer::BackupManifest& manifest,
+// A day of the log has many files, so these lack what CompletePart adds. Those of tables have an empty run.
+std::vector<peer::RestorePart> PartsOf(const BackupJob& job, const peer::BackupManifest& manifest,
                                        const peer::RestoreRun& run) {
   // The positions in an index are those of the backup's ring.
   const Hash128 position = PositionOf({job.type, job.bucket, job.key}, manifest.ring_seed());
-  std::vector<peer::RestoreTree> trees;
-  for (const peer::BackedUpTree& tree : manifest.trees()) {
-    const bool has_key = job.key.empty() || tree.partition() == PartitionOf(position, manifest.partitions());
-    const bool has_tables = tree.consistent_type() == kTablesType;
+  std::vector<peer::RestorePart> parts;
+  for (const peer::BackedUpPart& part : manifest.parts()) {
+    const bool has_key = job.key.empty() || part.partition() == PartitionOf(position, manifest.partitions());
+    const bool has_tables = part.consistent_type() == kTablesType;
     const bool is_wanted = run.tables().empty() ? !has_tables : has_tables || job.type.empty();
-    if (tree.index().empty() || !has_key || !is_wanted) continue;
-    peer::RestoreTree& wanted = trees.emplace_back();
+    if (part.index().empty() || !has_key || !is_wanted) continue;
+    peer::RestorePart& wanted = parts.emplace_back();
     if (has_tables) wanted.mutable_run();
-    wanted.set_index(tree.index());
+    wanted.set_index(part.index());
     wanted.set_position(position.high);
   }
-  return trees;
+  return parts;
 }
 
-// As TreesOf. The newest are taken first, so that most older changes of an item write nothing.
-std::vector<peer::RestoreTree> ChangesOf(const peer::TableCut& cut, const peer::RestoreRun& run) {
+// As PartsOf. The newest are taken first, so that most older changes of an item write nothing.
+std::vector<peer::RestorePart> ChangesOf(const peer::TableCut& cut, const peer::RestoreRun& run) {
   std::set<uint64_t> tables;
   for (const peer::RestoredTable& restored : run.tables()) tables.insert(table::IdOf(restored.bucket()));
-  std::vector<peer::RestoreTree> trees;
+  std::vector<peer::RestorePart> parts;
   for (const peer::ChangesFile& file : cut.files()) {
     if (file.lowest() > cut.stamp() ||
         std::ranges::none_of(file.tables(), [&tables](uint64_t id) { return tables.contains(id); }))
       continue;
-    peer::RestoreTree& wanted = trees.emplace_back();
+    peer::RestorePart& wanted = parts.emplace_back();
     wanted.mutable_run();
     wanted.set_index(file.name());
     *wanted.mutable_changes() = file;
     wanted.mutable_changes()->clear_tables();
     wanted.mutable_changes()->set_highest(std::min(file.highest(), cut.stamp()));
   }
-  return trees;
+  return parts;
 }
 
-// Adds what all trees have in common.
-void CompleteTree(const BackupJob& job, const peer::RestoreRun& run, peer::RestoreTree* tree) {
-  const bool has_tables = tree->has_run();
-  *tree->mutable_run() = run;
-  if (!has_tables) tree->mutable_run()->clear_tables();
-  tree->set_url(FolderUrlOf(job));
-  tree->set_type(job.type);
-  tree->set_bucket(job.bucket);
-  tree->set_key(job.key);
+// Adds what all parts have in common.
+void CompletePart(const BackupJob& job, const peer::RestoreRun& run, peer::RestorePart* part) {
+  const bool has_tables = part->has_run();
+  *part->mutable_run() = run;
+  if (!has_tables) part->mutable_run()->clear_tables();
+  part->set_url(FolderUrlOf(job));
+  part->set_type(job.type);
+  part->set_bucket(job.bucket);
+  part->set_key(job.key);
 }
 
 peer::RestoreResult RestoreResultOf(const BackupProgress& progress) {
@@ -109,7 +109,7 @@ peer::RestoreResult RestoreResultOf(const BackupProgress& progress) {
   counts.set_kept(progress.kept);
   counts.set_expired(progress.expired);
   counts.set_younger(progress.younger);
-  result.set_trees(progress.trees);
+  result.set_parts(progress.parts);
   for (const std::string& gap : progress.gaps) result.add_gaps(gap);
   return result;
 }
@@ -124,8 +124,8 @@ void AddRestored(const peer::RestoreCounts& counts, BackupProgress* progress) {
 
 void TakeRestoreResult(const peer::RestoreResult& result, BackupProgress* progress) {
   AddRestored(result.counts(), progress);
-  progress->trees = progress->trees_done = result.trees();
-  for (const std::string& gap : result.gaps()) AddGap(progress, gap);
+  progress->parts = progress->parts_done = result.parts();
+  for (const std::string& gap : result.gaps()) AddWarning(progress, gap);
 }
 
 void LeaveOutDeletedTypes(const Topology& topology, const peer::BackupManifest& manifest, BackupProgress* progress,
@@ -137,8 +137,9 @@ void LeaveOutDeletedTypes(const Topology& topology, const peer::BackupManifest& 
       continue;
     progress->job.deleted_types.insert(type->first);
     run->add_deleted_types(type->first);
-    AddGap(progress, fmt::format("not restored: bucket type {0} was deleted after the backup; --type {0} restores it",
-                                 type->first));
+    AddWarning(
+        progress,
+        fmt::format("not restored: bucket type {0} was deleted after the backup; --type {0} restores it", type->first));
   }
 }
 
@@ -149,21 +150,22 @@ Async<> AwaitEarlierWrites(const BackupNode* node, BackupProgressPtr progress) {
   progress->error.clear();
   if (delivered) co_return;
   const std::set<std::string> names = hints.Absent(progress->job);
-  AddGap(progress.get(),
-         fmt::format("writes and deletes from before the restore may still take effect, because members were down or "
-                     "had not received their hints ({}): repeat the restore when all members serve and have space",
-                     names.empty() ? "some did not answer" : fmt::format("{}", fmt::join(names, ", "))));
+  AddWarning(
+      progress.get(),
+      fmt::format("writes and deletes from before the restore may still take effect, because members were down or "
+                  "had not received their hints ({}): repeat the restore when all members serve and have space",
+                  names.empty() ? "some did not answer" : fmt::format("{}", fmt::join(names, ", "))));
 }
 
 }  // namespace
 
-// The trees that are left, and what all have in common.
-struct Restore::Trees {
-  std::vector<peer::RestoreTree> left;  // The next one is last.
+// The parts that are left, and what all have in common.
+struct Restore::Parts {
+  std::vector<peer::RestorePart> left;  // The next one is last.
   BackupProgressPtr progress;
   peer::RestoreRun run;
   TimePoint advanced;        // When a member has last restored objects.
-  size_t next_member = 0;    // The next tree begins there.
+  size_t next_member = 0;    // The next part begins there.
   bool lacks_items = false;  // Of tables.
 };
 
@@ -203,7 +205,7 @@ Async<Status> Restore::RunFrom(const BackupNode* node, BackupProgressPtr progres
   LeaveOutDeletedTypes(shard_->topology(), *manifest, progress.get(), &run);
   Result<std::vector<CreateBucketType>> missing = MissingTypes(job, *manifest);
   if (!missing) co_return Fail(std::move(missing.error()));
-  for (const std::string& gap : manifest->gaps()) AddGap(progress.get(), "when the backup was made: " + gap);
+  for (const std::string& gap : manifest->gaps()) AddWarning(progress.get(), "when the backup was made: " + gap);
   if (!job.dry_run) {
     std::set<std::string> new_types;
     for (const CreateBucketType& type : *missing) new_types.insert(type.name);
@@ -223,22 +225,22 @@ Async<Status> Restore::RunFrom(const BackupNode* node, BackupProgressPtr progres
   const auto over = std::make_shared<bool>(false);
   shard_->env.scope->Spawn(KeepHolding(this, request, progress, over));
 
-  const auto trees = std::make_shared<Trees>(TreesOf(job, *manifest, run), progress, run, shard_->Now());
-  std::ranges::move(ChangesOf(manifest->cut(), run), std::back_inserter(trees->left));
-  progress->trees = trees->left.size();
+  const auto parts = std::make_shared<Parts>(PartsOf(job, *manifest, run), progress, run, shard_->Now());
+  std::ranges::move(ChangesOf(manifest->cut(), run), std::back_inserter(parts->left));
+  progress->parts = parts->left.size();
   shard_->env.log.Info("restore_begins backup={} operation={} trees={} replace={} dry_run={}", job.backup, id,
-                       progress->trees, job.replace, job.dry_run);
+                       progress->parts, job.replace, job.dry_run);
   // Tables have no hints.
   if (!job.dry_run && !job.reads_log()) co_await AwaitEarlierWrites(node, progress);
-  trees->advanced = shard_->Now();
+  parts->advanced = shard_->Now();
   TaskGroup workers(shard_->env.scope);
-  const size_t most = kTreesPerMember * MembersUp().size();
-  for (size_t i = std::min(most, trees->left.size()); i > 0; --i) workers.Spawn(RestoreTrees(this, trees));
+  const size_t most = kPartsPerMember * MembersUp().size();
+  for (size_t i = std::min(most, parts->left.size()); i > 0; --i) workers.Spawn(RestoreParts(this, parts));
   co_await workers.WaitAll();
 
   if (!job.dry_run && !progress->cancelled)
     co_await ActivateRestoredTables(shard_, server_->tables(), progress, &run, std::move(streams),
-                                    !trees->lacks_items && HasAllItems(*manifest));
+                                    !parts->lacks_items && HasAllItems(*manifest));
   *over = true;
   LeaseRequest::Release release;
   if (CheckCancelled(*progress)) release.result = RestoreResultOf(*progress);
@@ -317,7 +319,7 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, std::set<std::s
   BucketTable table(std::numeric_limits<size_t>::max() / 2);
   table.OnChange([&backed_up](std::shared_ptr<const BucketMap> map) { backed_up = std::move(map); });
   const Status merged = table.Merge(encoded, shard_->env.clock->WallNow());
-  if (!merged) AddGap(progress.get(), "properties of buckets: " + merged.error().message);
+  if (!merged) AddWarning(progress.get(), "properties of buckets: " + merged.error().message);
   if (backed_up == nullptr) co_return;
   const BucketMap existing = server_->buckets();
   for (const auto& [name, entry] : *backed_up) {
@@ -334,8 +336,8 @@ Async<> Restore::RestoreProperties(BackupJob job, Bytes encoded, std::set<std::s
     const Status set = bucket.empty() ? co_await requests_->SetTypeProperties(type, entry.set)
                                       : co_await requests_->SetProperties(type, bucket, entry.set);
     if (set) continue;
-    AddGap(progress.get(),
-           fmt::format("properties of {}/{}: {}", type, GivenBucketName(type, bucket), set.error().message));
+    AddWarning(progress.get(),
+               fmt::format("properties of {}/{}: {}", type, GivenBucketName(type, bucket), set.error().message));
   }
 }
 
@@ -349,7 +351,7 @@ std::vector<NodeId> Restore::MembersUp() const {
 }
 
 Async<Restore::Held> Restore::HoldAll(LeaseRequest request) {
-  const peer::RestoreHold hold = EncodeLeaseRequest(request);
+  const peer::RestoreLease hold = EncodeLeaseRequest(request);
   std::vector<Async<Result<peer::RestoreHeld>>> calls;
   for (const NodeId member : shard_->topology().MemberIds()) {
     const TimePoint deadline = shard_->IsUp(member) ? shard_->Now() + kHoldTimeout : shard_->ReplicaDeadline();
@@ -447,42 +449,42 @@ Async<> Restore::KeepHolding(Restore* restore, LeaseRequest request, BackupProgr
   }
 }
 
-// ---- Trees
+// ---- Parts
 
-Async<> Restore::RestoreTrees(Restore* restore, std::shared_ptr<Trees> trees) {
-  while (!trees->left.empty() && !trees->progress->cancelled) {
-    peer::RestoreTree tree = std::move(trees->left.back());
-    trees->left.pop_back();
-    CompleteTree(trees->progress->job, trees->run, &tree);
-    co_await restore->RestoreOneTree(std::move(tree), trees);
+Async<> Restore::RestoreParts(Restore* restore, std::shared_ptr<Parts> parts) {
+  while (!parts->left.empty() && !parts->progress->cancelled) {
+    peer::RestorePart part = std::move(parts->left.back());
+    parts->left.pop_back();
+    CompletePart(parts->progress->job, parts->run, &part);
+    co_await restore->RestoreOnePart(std::move(part), parts);
   }
 }
 
-Async<> Restore::RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> trees) {
-  BackupProgress& progress = *trees->progress;
-  size_t member = trees->next_member++;
-  TimePoint until = shard_->Now() + kTryTreeFor;
+Async<> Restore::RestoreOnePart(peer::RestorePart part, std::shared_ptr<Parts> parts) {
+  BackupProgress& progress = *parts->progress;
+  size_t member = parts->next_member++;
+  TimePoint until = shard_->Now() + kTryPartFor;
   std::string failure;
   uint64_t failed = 0;
   bool here = false;
   while (!progress.cancelled) {
     const std::vector<NodeId> members = MembersUp();
     const NodeId node = here ? shard_->self : members[member % members.size()];
-    const auto counts = node == shard_->self ? co_await server_->Restore(tree)
+    const auto counts = node == shard_->self ? co_await server_->Restore(part)
                                              : co_await shard_->peers.Call<peer::RestoreCounts>(
-                                                   node, tree, shard_->Now() + kPieceTimeout);
+                                                   node, part, shard_->Now() + kPieceTimeout);
     if (counts) {
-      trees->advanced = shard_->Now();
+      parts->advanced = shard_->Now();
       progress.error.clear();
       AddRestored(*counts, &progress);
       failed += counts->failed();
       if (failure.empty()) failure = counts->failure();
       if (counts->next_block() == 0) {
-        ++progress.trees_done;
+        ++progress.parts_done;
         break;
       }
-      tree.set_first_block(counts->next_block());
-      until = shard_->Now() + kTryTreeFor;
+      part.set_first_block(counts->next_block());
+      until = shard_->Now() + kTryPartFor;
       continue;
     }
     const Errc code = counts.error().code;
@@ -491,23 +493,23 @@ Async<> Restore::RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> t
       here = true;
       continue;
     }
-    const TimePoint give_up = std::min(until, trees->advanced + kTryTreeFor);
+    const TimePoint give_up = std::min(until, parts->advanced + kTryPartFor);
     if (code == Errc::kNotFound || code == Errc::kCorrupt || shard_->Now() >= give_up) {
-      AddGap(&progress, fmt::format("not restored: objects of {}: {}", tree.index(), counts.error().message));
-      trees->lacks_items |= !tree.run().tables().empty();
-      ++progress.trees_done;
+      AddWarning(&progress, fmt::format("not restored: objects of {}: {}", part.index(), counts.error().message));
+      parts->lacks_items |= !part.run().tables().empty();
+      ++progress.parts_done;
       break;
     }
-    if (shard_->Now() >= trees->advanced + kReportAfter && progress.error.empty()) {
+    if (shard_->Now() >= parts->advanced + kReportAfter && progress.error.empty()) {
       progress.error = counts.error().message;
       shard_->env.log.Warn("restore_waits operation={} error={}", progress.operation_id, Quoted(progress.error));
     }
     ++member;
-    co_await shard_->env.Sleep(kTryTreeAgain);
+    co_await shard_->env.Sleep(kTryPartAgain);
   }
   if (failed > 0) {
-    trees->lacks_items |= !tree.run().tables().empty();
-    AddGap(&progress, fmt::format("not restored: {} objects of {}: {}", failed, tree.index(), failure));
+    parts->lacks_items |= !part.run().tables().empty();
+    AddWarning(&progress, fmt::format("not restored: {} objects of {}: {}", failed, part.index(), failure));
   }
 }
 

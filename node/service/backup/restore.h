@@ -40,7 +40,7 @@ class Restore {
   Async<Status> Run(const BackupNode* node, BackupProgressPtr progress);
 
  private:
-  struct Trees;
+  struct Parts;
 
   // `place`: nullopt for a backup.
   Async<Status> RunFrom(const BackupNode* node, BackupProgressPtr progress, uint64_t run_id,
@@ -73,8 +73,8 @@ class Restore {
   static Async<> KeepHolding(Restore* restore, LeaseRequest request, BackupProgressPtr progress,
                              std::shared_ptr<const bool> over);
 
-  static Async<> RestoreTrees(Restore* restore, std::shared_ptr<Trees> trees);
-  Async<> RestoreOneTree(peer::RestoreTree tree, std::shared_ptr<Trees> trees);
+  static Async<> RestoreParts(Restore* restore, std::shared_ptr<Parts> parts);
+  Async<> RestoreOnePart(peer::RestorePart part, std::shared_ptr<Parts> parts);
   std::vector<NodeId> MembersUp() const;
 
   LocalShard* shard_;

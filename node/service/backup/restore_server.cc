@@ -78,7 +78,7 @@ RestoreServer::RestoreServer(LocalShard* shard, Router* router, Values* values, 
       throttle_(&shard->env, &shard->background_admission, Urgency::kAwaited, shard->config->backup_bytes_per_second),
       of_shard_(std::move(of_shard)) {
   handlers->Add(this, &RestoreServer::OnHold);
-  handlers->Add(this, &RestoreServer::OnTree);
+  handlers->Add(this, &RestoreServer::OnPart);
   handlers->Add(this, &RestoreServer::OnObjects);
 }
 
@@ -94,12 +94,12 @@ void RestoreServer::Answer(NodeId from, Request request, PeerReply<Response> rep
   shard_->env.scope->Spawn(ReplyWith(std::move(reply), (this->*method)(std::move(request))));
 }
 
-void RestoreServer::OnHold(NodeId from, peer::RestoreHold hold, PeerReply<peer::RestoreHeld> reply) {
+void RestoreServer::OnHold(NodeId from, peer::RestoreLease hold, PeerReply<peer::RestoreHeld> reply) {
   Answer(from, std::move(hold), std::move(reply), &RestoreServer::Hold);
 }
 
-void RestoreServer::OnTree(NodeId from, peer::RestoreTree tree, PeerReply<peer::RestoreCounts> reply) {
-  Answer<peer::RestoreTree>(from, std::move(tree), std::move(reply), &RestoreServer::Restore);
+void RestoreServer::OnPart(NodeId from, peer::RestorePart part, PeerReply<peer::RestoreCounts> reply) {
+  Answer<peer::RestorePart>(from, std::move(part), std::move(reply), &RestoreServer::Restore);
 }
 
 void RestoreServer::OnObjects(NodeId from, peer::RestoreObjects objects, PeerReply<peer::RestoreCounts> reply) {
@@ -108,7 +108,7 @@ void RestoreServer::OnObjects(NodeId from, peer::RestoreObjects objects, PeerRep
 
 // ---- Tombstones stay
 
-Async<Result<peer::RestoreHeld>> RestoreServer::Hold(peer::RestoreHold hold) {
+Async<Result<peer::RestoreHeld>> RestoreServer::Hold(peer::RestoreLease hold) {
   const LeaseRequest request = DecodeLeaseRequest(hold);
   if (request.stamp > kCounterMax / 2) co_return Fail(Errc::kInvalidArgument, "restore: invalid time");
   const ShardEnv& here = shard_->env;
@@ -148,14 +148,14 @@ Async<Result<uint64_t>> RestoreServer::HoldHere(LeaseRequest request, bool begin
 
 // ---- Objects
 
-Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreTree tree) {
-  return RestoreIndex(shard_, std::move(tree),
+Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestorePart part) {
+  return RestoreIndex(shard_, std::move(part),
                       [this](peer::RestoreObjects objects) { return Restore(std::move(objects)); });
 }
 
 Async<Result<peer::RestoreCounts>> RestoreServer::Restore(peer::RestoreObjects objects) {
   const ShardEnv& here = shard_->env;
-  const Result<Headroom::Promise> copies = co_await shard_->memory.AwaitHeadroom(
+  const Result<Headroom::Reservation> copies = co_await shard_->memory.AwaitHeadroom(
       Headroom::Rank::kRequests, MemoryToRestore(*shard_, objects), shard_->Now() + kKeyTimeout);
   peer::RestoreCounts counts;
   if (!copies) {

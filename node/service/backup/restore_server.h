@@ -22,8 +22,8 @@ class RestoreServer {
   RestoreServer(LocalShard* shard, Router* router, Values* values, PeerHandlers* handlers, OfShard of_shard);
 
   // The answers to the messages of the same names, also for restores that this node leads. On shard 0.
-  Async<Result<peer::RestoreHeld>> Hold(peer::RestoreHold hold);
-  Async<Result<peer::RestoreCounts>> Restore(peer::RestoreTree tree);
+  Async<Result<peer::RestoreHeld>> Hold(peer::RestoreLease hold);
+  Async<Result<peer::RestoreCounts>> Restore(peer::RestorePart part);
   Async<Result<peer::RestoreCounts>> Restore(peer::RestoreObjects objects);
 
   table::Tables* tables() const { return tables_; }
@@ -38,8 +38,8 @@ class RestoreServer {
   template <class Request, class Response>
   void Answer(NodeId from, Request request, PeerReply<Response> reply,
               Async<Result<Response>> (RestoreServer::*method)(Request));
-  void OnHold(NodeId from, peer::RestoreHold hold, PeerReply<peer::RestoreHeld> reply);
-  void OnTree(NodeId from, peer::RestoreTree tree, PeerReply<peer::RestoreCounts> reply);
+  void OnHold(NodeId from, peer::RestoreLease hold, PeerReply<peer::RestoreHeld> reply);
+  void OnPart(NodeId from, peer::RestorePart part, PeerReply<peer::RestoreCounts> reply);
   void OnObjects(NodeId from, peer::RestoreObjects objects, PeerReply<peer::RestoreCounts> reply);
 
   // ---- On each shard.

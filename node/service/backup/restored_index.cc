@@ -28,7 +28,7 @@ constexpr Duration kTryOwnerAgain{500'000};
 
 struct Work {
   LocalShard* shard;
-  peer::RestoreTree tree;
+  peer::RestorePart part;
   RestoreAsOwner as_owner;
   BackupStoragePtr storage;
   peer::BackupIndex index;
@@ -71,7 +71,7 @@ std::vector<Sending> MessagesFor(const Work& work, std::vector<peer::BackupRecor
     if (is_first || full(messages[last->second])) {
       last->second = messages.size();
       messages.push_back({owner, {}, 0});
-      *messages.back().objects.mutable_run() = work.tree.run();
+      *messages.back().objects.mutable_run() = work.part.run();
     }
     Sending& message = messages[last->second];
     *message.objects.add_records() = std::move(record);
@@ -121,13 +121,13 @@ Async<> SendAll(WorkPtr work, std::vector<peer::BackupRecord> records) {
 
 // ---- Blocks
 
-bool IsWanted(const peer::RestoreTree& tree, const peer::BackupRecord& record) {
+bool IsWanted(const peer::RestorePart& part, const peer::BackupRecord& record) {
   if (record.type() == kTablesType && PartitionBitsOf(record.bucket()) != 0)
-    return RestoredTableOf(tree.run(), record.bucket()) != nullptr;
-  if (std::ranges::count(tree.run().deleted_types(), record.type()) > 0) return false;
-  return (tree.type().empty() || tree.type() == record.type()) &&
-         (tree.bucket().empty() || tree.bucket() == record.bucket()) &&
-         (tree.key().empty() || tree.key() == record.key());
+    return RestoredTableOf(part.run(), record.bucket()) != nullptr;
+  if (std::ranges::count(part.run().deleted_types(), record.type()) > 0) return false;
+  return (part.type().empty() || part.type() == record.type()) &&
+         (part.bucket().empty() || part.bucket() == record.bucket()) &&
+         (part.key().empty() || part.key() == record.key());
 }
 
 void OnDamage(Work* work, const std::string& file, const Error& error, size_t objects) {
@@ -142,7 +142,7 @@ Async<std::vector<peer::BackupRecord>> ReadBlocks(WorkPtr work, BlockRange range
   // As stored, as decompressed, and as parsed.
   const uint64_t memory = range.bytes + 2 * range.records_bytes;
   const LocalShard& shard = *work->shard;
-  Result<Headroom::Promise> copies =
+  Result<Headroom::Reservation> copies =
       co_await shard.memory.AwaitHeadroom(Headroom::Rank::kScans, memory, shard.Now() + kTryOwnersFor);
   const Result<Bytes> stored =
       copies ? co_await work->storage->Get(pack, first.offset(), range.bytes) : Fail(copies.error());
@@ -164,17 +164,17 @@ Async<std::vector<peer::BackupRecord>> ReadBlocks(WorkPtr work, BlockRange range
 
 Async<> RestoreBlocks(WorkPtr work, BlockRange range) {
   std::vector<peer::BackupRecord> wanted = co_await ReadBlocks(work, range);
-  std::erase_if(wanted, [&work](const peer::BackupRecord& record) { return !IsWanted(work->tree, record); });
+  std::erase_if(wanted, [&work](const peer::BackupRecord& record) { return !IsWanted(work->part, record); });
   co_await SendAll(work, std::move(wanted));
 }
 
 // ---- The index
 
 Async<Status> ReadIndex(WorkPtr work) {
-  Result<BackupStoragePtr> storage = work->shard->env.backups->Open(work->tree.url());
+  Result<BackupStoragePtr> storage = work->shard->env.backups->Open(work->part.url());
   if (!storage) co_return Fail(std::move(storage.error()));
   work->storage = std::move(*storage);
-  const std::string& name = work->tree.index();
+  const std::string& name = work->part.index();
   Result<peer::BackupIndex> index = co_await ReadBackupFile<peer::BackupIndex>(work->storage, name);
   // Members of an older release do not know the message: they answer with kUnsupported.
   if (!index) {
@@ -185,10 +185,10 @@ Async<Status> ReadIndex(WorkPtr work) {
   Result<std::vector<std::vector<uint32_t>>> entries = EntriesByBlock(work->index);
   if (!entries) co_return Fail(entries.error().code, name + ": " + entries.error().message);
   work->entries = std::move(*entries);
-  if (work->tree.key().empty()) co_return Status{};
+  if (work->part.key().empty()) co_return Status{};
   for (std::vector<uint32_t>& block : work->entries) {
     std::erase_if(
-        block, [&](uint32_t entry) { return work->index.positions(static_cast<int>(entry)) != work->tree.position(); });
+        block, [&](uint32_t entry) { return work->index.positions(static_cast<int>(entry)) != work->part.position(); });
   }
   co_return Status{};
 }
@@ -196,7 +196,7 @@ Async<Status> ReadIndex(WorkPtr work) {
 // ---- Changes
 
 // Of the blocks from `*next` on that fill a message, only the last wanted change of each item.
-Result<std::vector<peer::BackupRecord>> TakeChanges(const peer::RestoreTree& tree, const ChangesInFile& file,
+Result<std::vector<peer::BackupRecord>> TakeChanges(const peer::RestorePart& part, const ChangesInFile& file,
                                                     size_t* next) {
   std::map<std::pair<Bytes, Bytes>, peer::BackupRecord> last;
   for (size_t bytes = 0; *next < file.blocks() && bytes < kRecordsBytes; ++*next) {
@@ -204,8 +204,8 @@ Result<std::vector<peer::BackupRecord>> TakeChanges(const peer::RestoreTree& tre
     if (!block) return Fail(Errc::kCorrupt, std::move(block.error().message));
     bytes += block->ByteSizeLong();
     for (peer::BackupRecord& record : *block->mutable_records()) {
-      if (record.stamp() < tree.changes().lowest() || record.stamp() > tree.changes().highest() ||
-          !IsWanted(tree, record))
+      if (record.stamp() < part.changes().lowest() || record.stamp() > part.changes().highest() ||
+          !IsWanted(part, record))
         continue;
       peer::BackupRecord& kept = last[{record.bucket(), record.key()}];
       if (record.stamp() > kept.stamp()) kept = std::move(record);
@@ -219,18 +219,18 @@ Result<std::vector<peer::BackupRecord>> TakeChanges(const peer::RestoreTree& tre
 
 Async<Result<peer::RestoreCounts>> RestoreChanges(WorkPtr work) {
   const LocalShard& shard = *work->shard;
-  const peer::ChangesFile& wanted = work->tree.changes();
-  const Result<BackupStoragePtr> storage = shard.env.backups->Open(work->tree.url());
+  const peer::ChangesFile& wanted = work->part.changes();
+  const Result<BackupStoragePtr> storage = shard.env.backups->Open(work->part.url());
   if (!storage) co_return Fail(storage.error());
-  const Result<Headroom::Promise> copies = co_await shard.memory.AwaitHeadroom(
+  const Result<Headroom::Reservation> copies = co_await shard.memory.AwaitHeadroom(
       Headroom::Rank::kScans, wanted.bytes() + 2 * kRecordsBytes, shard.Now() + kTryOwnersFor);
   if (!copies) co_return Fail(copies.error());
   ChangesInFile file;
   if (Status read = co_await file.Read(*storage, wanted.name(), wanted.bytes()); !read)
     co_return Fail(std::move(read.error()));
-  size_t next = work->tree.first_block();
+  size_t next = work->part.first_block();
   for (const TimePoint until = shard.Now() + kWorksFor; next < file.blocks() && shard.Now() < until;) {
-    Result<std::vector<peer::BackupRecord>> records = TakeChanges(work->tree, file, &next);
+    Result<std::vector<peer::BackupRecord>> records = TakeChanges(work->part, file, &next);
     if (!records) co_return Fail(std::move(records.error()));
     co_await SendAll(work, *std::move(records));
     if (work->again) co_return Fail(*work->again);
@@ -246,8 +246,8 @@ Async<Result<std::vector<peer::BackupRecord>>> ReadBucketOfIndex(LocalShard* sha
                                                                  Bytes bucket) {
   const auto work = std::make_shared<Work>();
   work->shard = shard;
-  work->tree.set_url(std::move(url));
-  work->tree.set_index(std::move(index));
+  work->part.set_url(std::move(url));
+  work->part.set_index(std::move(index));
   if (Status read = co_await ReadIndex(work); !read) co_return Fail(std::move(read.error()));
   std::vector<peer::BackupRecord> found;
   for (BlockRange range; range.end < work->index.blocks_size();) {
@@ -271,18 +271,18 @@ void AddCounts(const peer::RestoreCounts& some, peer::RestoreCounts* all) {
   if (all->failure().empty()) all->set_failure(some.failure());
 }
 
-Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::RestoreTree tree, RestoreAsOwner as_owner) {
+Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::RestorePart part, RestoreAsOwner as_owner) {
   const auto work = std::make_shared<Work>();
   work->shard = shard;
-  work->tree = std::move(tree);
+  work->part = std::move(part);
   work->as_owner = std::move(as_owner);
-  if (work->tree.has_changes()) co_return co_await RestoreChanges(work);
+  if (work->part.has_changes()) co_return co_await RestoreChanges(work);
   const Status read = co_await ReadIndex(work);
   if (!read) co_return Fail(read.error());
 
   const TimePoint until = shard->Now() + kWorksFor;
   TaskGroup reading(shard->env.scope);
-  auto next = static_cast<int>(std::min<int64_t>(work->tree.first_block(), work->index.blocks_size()));
+  auto next = static_cast<int>(std::min<int64_t>(work->part.first_block(), work->index.blocks_size()));
   while (next < work->index.blocks_size() && shard->Now() < until && !work->again) {
     if (work->entries[static_cast<size_t>(next)].empty()) {
       ++next;

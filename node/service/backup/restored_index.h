@@ -15,7 +15,7 @@ using RestoreAsOwner = std::function<Async<Result<peer::RestoreCounts>>(peer::Re
 // On shard 0. Works for some seconds; then `next_block` says where to go on. Damaged blocks are counted as failed.
 // kNotFound, kCorrupt: the index cannot be read. After any other error the same can be tried again, here or at another
 // member. `as_owner`: for keys of this node.
-Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::RestoreTree tree, RestoreAsOwner as_owner);
+Async<Result<peer::RestoreCounts>> RestoreIndex(LocalShard* shard, peer::RestorePart part, RestoreAsOwner as_owner);
 
 // The objects of one small bucket. kCorrupt: a block of the index is damaged.
 Async<Result<std::vector<peer::BackupRecord>>> ReadBucketOfIndex(LocalShard* shard, std::string url, std::string index,

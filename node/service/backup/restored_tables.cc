@@ -44,11 +44,11 @@ Async<Result<std::vector<table::Definition>>> ReadDefinitions(LocalShard* shard,
                                                               std::string url) {
   const table::KeyName first = table::Layout(manifest->partitions()).DefinitionOf("");
   Definitions encoded;
-  for (const peer::BackedUpTree& tree : manifest->trees()) {
-    if (tree.consistent_type() != kTablesType || tree.partition() != table::kCatalogPartition || tree.index().empty())
+  for (const peer::BackedUpPart& part : manifest->parts()) {
+    if (part.consistent_type() != kTablesType || part.partition() != table::kCatalogPartition || part.index().empty())
       continue;
     const Result<std::vector<peer::BackupRecord>> records =
-        co_await ReadBucketOfIndex(shard, url, tree.index(), first.bucket);
+        co_await ReadBucketOfIndex(shard, url, part.index(), first.bucket);
     if (!records) co_return Fail(records.error());
     for (const peer::BackupRecord& record : *records) {
       if (!record.key().starts_with(first.key)) continue;
@@ -249,15 +249,16 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
   const auto definitions = co_await ReadDefinitions(shard, manifest, FolderUrlOf(job));
   if (!definitions) {
     if (!job.type.empty()) co_return Fail(definitions.error());
-    AddGap(progress.get(), "not restored: all tables: " + definitions.error().message);
+    AddWarning(progress.get(), "not restored: all tables: " + definitions.error().message);
     co_return Status{};
   }
   for (const table::Definition& backed_up : *definitions) {
     if (!job.bucket.empty() && job.bucket != backed_up.name) continue;
     if (!IsWhole(*manifest, backed_up)) {
-      AddGap(progress.get(), fmt::format("table {} was {} when the backup was made, and may lack items; use another "
-                                         "backup, or restore it with --as and --replace",
-                                         backed_up.name, WhyNotWhole(backed_up)));
+      AddWarning(progress.get(),
+                 fmt::format("table {} was {} when the backup was made, and may lack items; use another "
+                             "backup, or restore it with --as and --replace",
+                             backed_up.name, WhyNotWhole(backed_up)));
       if (!AcceptsGaps(job)) {
         if (job.bucket.empty()) continue;
         co_return Fail(Errc::kConflict, progress->gaps.back());
@@ -268,7 +269,7 @@ Async<Status> CreateRestoredTables(LocalShard* shard, table::TableHandler* table
     if (!id) {
       std::string why = fmt::format("not restored: table {}: {}", definition.name, id.error().message);
       if (!job.bucket.empty()) co_return Fail(id.error().code, std::move(why));
-      AddGap(progress.get(), std::move(why));
+      AddWarning(progress.get(), std::move(why));
       continue;
     }
     AddRestoredTable(*manifest, backed_up.schema.id, definition.name, *id, run);
@@ -291,13 +292,14 @@ Async<> ActivateRestoredTables(LocalShard* shard, table::Tables* tables, BackupP
   if (co_await MayHaveGlobalIndexes(tables, run))
     indexed = co_await table::AwaitFeeds(tables->catalog(), shard->Now() + kAwaitIndexesFor);
   if (!indexed)
-    co_return AddGap(progress.get(), "the tables stay CREATING; repeat the restore: " + indexed.error().message);
+    co_return AddWarning(progress.get(), "the tables stay CREATING; repeat the restore: " + indexed.error().message);
   co_await tables->catalog()->RaiseClock();
   for (const peer::RestoredTable& restored : run->tables()) {
     if (!complete && !AcceptsGaps(progress->job)) {
-      AddGap(progress.get(), fmt::format("table {0} stays CREATING, because it may lack items; to accept that, repeat "
-                                         "the restore with --table, --as and --replace",
-                                         restored.name()));
+      AddWarning(progress.get(),
+                 fmt::format("table {0} stays CREATING, because it may lack items; to accept that, repeat "
+                             "the restore with --table, --as and --replace",
+                             restored.name()));
       continue;
     }
     std::optional<table::Stream> stream;
@@ -308,16 +310,16 @@ Async<> ActivateRestoredTables(LocalShard* shard, table::Tables* tables, BackupP
            shard->Now() < until)
       co_await shard->env.Sleep(kTryCatalogAgain);
     if (!active)
-      AddGap(progress.get(), fmt::format("table {} is not active: {}", restored.name(), active.error().message));
+      AddWarning(progress.get(), fmt::format("table {} is not active: {}", restored.name(), active.error().message));
   }
 }
 
 bool HasAllItems(const peer::BackupManifest& manifest) {
   std::set<PartitionId> partitions;
-  for (const peer::BackedUpTree& tree : manifest.trees()) {
-    if (tree.consistent_type() != kTablesType) continue;
-    if (tree.unreadable() > 0) return false;
-    partitions.insert(tree.partition());
+  for (const peer::BackedUpPart& part : manifest.parts()) {
+    if (part.consistent_type() != kTablesType) continue;
+    if (part.unreadable() > 0) return false;
+    partitions.insert(part.partition());
   }
   return partitions.size() == manifest.partitions();
 }

@@ -34,10 +34,10 @@ ManifestOutline OutlineOf(const peer::BackupManifest& manifest) {
                           .ended_us = manifest.ended_us(),
                           .cut_us = manifest.cut().time_us(),
                           .complete = manifest.gaps().empty()};
-  for (const peer::BackedUpTree& tree : manifest.trees()) {
-    outline.objects += tree.objects();
-    outline.bytes += tree.bytes();
-    outline.bytes_written += tree.bytes_written();
+  for (const peer::BackedUpPart& part : manifest.parts()) {
+    outline.objects += part.objects();
+    outline.bytes += part.bytes();
+    outline.bytes_written += part.bytes_written();
   }
   return outline;
 }

@@ -34,7 +34,7 @@ Async<Result<std::vector<std::string>>> ListLastRounds(BackupStoragePtr storage)
   uint64_t first_round = 0;
   for (const std::string& name : *bases) first_round = std::max(first_round, RoundInName(name).value_or(0));
   // The first round of that base may not be written yet.
-  const uint64_t first = (std::max<uint64_t>(first_round, 1) - 1) / kRoundsOfAFolder;
+  const uint64_t first = (std::max<uint64_t>(first_round, 1) - 1) / kRoundsPerFolder;
   std::vector<std::string> earlier, last;
   for (uint64_t folder = first;; ++folder) {
     auto names = co_await storage->List(LogFolderOf("rounds", folder));
@@ -215,8 +215,8 @@ Async<> AwaitTimeInLog(const ShardContext* shard, std::string url, WallMicros ti
 Async<Status> ExtendCut(const ShardContext* shard, PlaceInLog place, peer::BackupManifest* manifest) {
   const peer::LogBase& base = place.base;
   CutExtension cut(base, manifest->cut(), place.stamp, place.time_us);
-  for (uint64_t folder = base.first_round() / kRoundsOfAFolder;
-       !cut.is_whole() && folder <= base.last_round() / kRoundsOfAFolder; ++folder) {
+  for (uint64_t folder = base.first_round() / kRoundsPerFolder;
+       !cut.is_whole() && folder <= base.last_round() / kRoundsPerFolder; ++folder) {
     auto names = co_await place.storage->List(LogFolderOf("rounds", folder));
     if (!names) co_return Fail(names.error());
     std::erase_if(*names, [&base](const std::string& name) {

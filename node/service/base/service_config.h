@@ -115,8 +115,9 @@ struct ServiceConfig {
   Duration site_member_wait{60'000'000};      // For a silent member, before comparisons stand in for its queues.
   Duration site_compare_interval = std::chrono::hours(1);
   uint64_t outbox_bytes_max = 16u << 20;  // Per global table and partition.
-  // Between a grave's arrival at all replicas and its purge. A shorter time than their round trip would bring it back.
-  Duration graves_kept_for = std::chrono::seconds(30);
+  // Between a delete marker's arrival at all replicas and its purge. A shorter time than their round trip would bring
+  // it back.
+  Duration delete_markers_kept_for = std::chrono::seconds(30);
 
   size_t backup_index_objects = 1u << 16;  // That one index lists, or up to twice as many in an incremental backup.
   uint64_t backup_bytes_per_second = 0;    // Read by a backup, written by a restore, per shard; 0: unlimited.

@@ -15,9 +15,9 @@ Async<Result<std::vector<ReadValue>>> ReadSome(GetMany get, std::vector<Bytes> k
 }
 
 Async<Status> ReadSorted(GetMany get, std::vector<Bytes> keys, size_t page_bytes, OnValue found) {
-  constexpr size_t kKeysOfARead = 256;
+  constexpr size_t kKeysPerRead = 256;
   for (size_t next = 0; next < keys.size();) {
-    const auto some = std::span(keys).subspan(next, std::min(kKeysOfARead, keys.size() - next));
+    const auto some = std::span(keys).subspan(next, std::min(kKeysPerRead, keys.size() - next));
     auto values = co_await ReadSome(get, std::vector(some.begin(), some.end()), page_bytes);
     if (!values) co_return Fail(std::move(values.error()));
     for (ReadValue& value : *values) found(next++, std::move(value));

@@ -26,9 +26,9 @@ Bytes MetaKeyOf(std::string_view prefix, const GroupId& group) {
 }
 
 // A round asks again after a refusal.
-Result<ValueRoom::Share> RoomForVote(GroupEnv* env, const Step& step) {
-  if (BytesOf(step) <= ValueRoom::kUncountedBytes) return {};
-  ValueRoom::Share room = env->shard->memory.disk.TakeGuess();
+Result<MemoryQuota::Share> RoomForVote(GroupEnv* env, const Step& step) {
+  if (BytesOf(step) <= MemoryQuota::kUncountedBytes) return {};
+  MemoryQuota::Share room = env->shard->memory.disk.TakeGuess();
   if (room.Grow(BytesOf(step))) return room;
   return Fail(Errc::kOverloaded, "overload: too many steps wait for the disk");
 }
@@ -100,7 +100,7 @@ Async<Answer> Acceptor::Prepare(Ballot term, TopologyVersion at) {
   Follow(term, 0);
   const Result<Proposal> held = co_await ReadSlot();
   if (!held) co_return Fail(held.error());
-  const Result<ValueRoom::Share> room = RoomForVote(group_->env, held->step);
+  const Result<MemoryQuota::Share> room = RoomForVote(group_->env, held->step);
   if (!room) co_return Fail(room.error());
   Follow(term, BytesOf(held->step));
   large_opening_until_ = shard_->DeadlineAfter(Duration(0), BytesOf(held->step));
@@ -117,11 +117,11 @@ Async<Answer> Acceptor::Prepare(Ballot term, TopologyVersion at) {
 }
 
 Async<Answer> Acceptor::Accept(Proposal proposal, TopologyVersion at) {
-  Result<ValueRoom::Share> room;
+  Result<MemoryQuota::Share> room;
   if (proposal.term.node != shard_->self) room = RoomForVote(group_->env, proposal.step);
   if (!room) co_return Fail(room.error());
   Answer answer = co_await Store(std::move(proposal), at);
-  room = ValueRoom::Share();
+  room = MemoryQuota::Share();
   if (!answer || answer->verdict() != peer::GroupAnswer::AGREED) co_return answer;
   if (Status synced = co_await shard_->store.SyncAll(); !synced) co_return Fail(std::move(synced.error()));
   co_return answer;
@@ -197,7 +197,7 @@ void Acceptor::OnStored(const Proposal& proposal) {
   slot_ = proposal.slot();
   unmerged_ = step.writes;
   // No room limits what all groups keep here.
-  if (unmerged_->size() > ValueRoom::kSmallBytes) unmerged_ = nullptr;
+  if (unmerged_->size() > MemoryQuota::kSmallBytes) unmerged_ = nullptr;
 }
 
 peer::GroupAnswer Acceptor::Confirm(const Ballot& term, const TopologyVersion& at) {

@@ -114,7 +114,7 @@ Async<Result<Object>> LoadObject(GroupContext* group, KeyPtr key, LoadedObjects*
   if (!room) co_return Fail(std::move(room.error()));
   const Result<Bytes> own = co_await ReadOwnBytes(group->shard, key);
   if (!own) co_return Fail(own.error());
-  if (own->size() > ValueRoom::kUncountedBytes) group->last_large_read = {key->position, own->size()};
+  if (own->size() > MemoryQuota::kUncountedBytes) group->last_large_read = {key->position, own->size()};
   loaded->bytes += own->size();
   room = MakeRoom(loaded->bytes, loaded);
   if (!room) co_return Fail(std::move(room.error()));
@@ -130,7 +130,7 @@ std::optional<Object> TryLoadSmallObject(GroupContext* group, const KeyName& nam
   if (!found || !*found) return std::nullopt;
   const EncodedObject& stored = (*found)->object;
   if (stored == nullptr) return Object();
-  if (stored->size() > ValueRoom::kUncountedBytes) return std::nullopt;
+  if (stored->size() > MemoryQuota::kUncountedBytes) return std::nullopt;
   Result<Object> object = DecodeObject(*stored);
   return object ? std::optional(*std::move(object)) : std::nullopt;
 }

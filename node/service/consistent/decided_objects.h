@@ -12,7 +12,7 @@ namespace dynamo::consistent {
 
 // The copies that a node has read for some calls.
 struct LoadedObjects {
-  ValueRoom::Share room;  // Of ShardMemory::steps.
+  MemoryQuota::Share room;  // Of ShardMemory::steps.
   Objects objects = {};
   std::vector<KeyPtr> keys = {};
   std::map<size_t, Page> pages = {};  // By the place of the call.

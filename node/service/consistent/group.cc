@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/service/consistent/lane.h"
 #include "node/service/consistent/ranges.h"
+#include "node/service/consistent/step_batcher.h"
 
 namespace dynamo::consistent {
 namespace {
@@ -80,7 +80,7 @@ Async<Result<std::unique_ptr<StorageScanner>>> Group::OpenSnapshot() {
 }
 
 Async<Status> Group::AwaitMerge() {
-  constexpr Duration kNoticeWithin = 5 * Lane::kNoticeDelay;
+  constexpr Duration kNoticeWithin = 5 * StepBatcher::kNoticeDelay;
   const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
   if (!context.majorities().IsPresent(shard_->self) || !sender.ReachesMajority()) co_return Status{};
   if (co_await acceptor.AwaitMerge(shard_->Now() + kNoticeWithin)) co_return Status{};
@@ -119,7 +119,7 @@ Async<Answer> Group::ReadStale(peer::GroupCall call, TimePoint deadline) {
   LoadedObjects loaded;
   Result<Page> page;
   for (size_t bytes = 0;; bytes = RoomToLoad(std::exchange(loaded, {}))) {
-    Result<ValueRoom::Share> room = co_await shard_->memory.steps.Await(bytes, deadline);
+    Result<MemoryQuota::Share> room = co_await shard_->memory.steps.Await(bytes, deadline);
     if (!room) co_return Fail(std::move(room.error()));
     loaded.room = *std::move(room);
     Status read = co_await LoadObjects(&context, names, &loaded);

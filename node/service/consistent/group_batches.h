@@ -1,6 +1,6 @@
-// Apart from the Lane, sends the small requests that a shard's groups have for one owner in one wake-up in one message.
-// The owner answers all of them together, so steps, which wait for a sync, confirmations and the parts of a wide read
-// travel apart.
+// Apart from the StepBatcher, sends the small requests that a shard's groups have for one owner in one wake-up in one
+// message. The owner answers all of them together, so steps, which wait for a sync, confirmations and the parts of a
+// wide read travel apart.
 #pragma once
 
 #include <compare>

@@ -16,8 +16,8 @@
 #include "node/core/consistent/view.h"
 #include "node/core/topology/majorities.h"
 #include "node/protocol/peer.pb.h"
+#include "node/service/base/memory_quota.h"
 #include "node/service/base/replica_range.h"
-#include "node/service/base/value_room.h"
 #include "node/service/replica/local_shard.h"
 
 namespace dynamo::consistent {
@@ -55,13 +55,13 @@ using FurtherKeys =
 using StepListener = std::function<void(const GroupId& group, std::string_view writes)>;
 
 class GroupBatches;
-class Lane;
+class StepBatcher;
 
 // What all groups of one shard share.
 struct GroupEnv {
   LocalShard* shard = nullptr;
   GroupBatches* batches = nullptr;
-  Lane* lane = nullptr;
+  StepBatcher* step_batcher = nullptr;
 
   std::map<ProcedureId, TypedProcedure> procedures = {};
   std::map<ProcedureId, ReplyBySize> replies_by_size = {};

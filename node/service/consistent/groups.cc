@@ -10,8 +10,8 @@
 #include "node/env/async/task_group.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/consistent/group.h"
-#include "node/service/consistent/lane_votes.h"
 #include "node/service/consistent/ranges.h"
+#include "node/service/consistent/step_batcher_votes.h"
 #include "node/service/records/key_properties.h"
 
 namespace dynamo::consistent {
@@ -31,8 +31,8 @@ Groups::Groups(LocalShard* shard, AntiEntropy* anti_entropy)
       batches_(shard),
       wide_reads_(shard, std::bind_front(&Groups::Find, this)),
       notices_(shard),
-      lane_(shard),
-      env_{shard, &batches_, &lane_},
+      step_batcher_(shard),
+      env_{shard, &batches_, &step_batcher_},
       catch_ups_(shard->env.scope, anti_entropy) {
   shard->peer_handlers.Add(this, &Groups::OnRequest);
   shard->peer_handlers.Add(this, &Groups::OnVotes);
@@ -169,9 +169,9 @@ std::optional<Ballot> Groups::TermLed(const GroupId& id) const {
   return group->second->acceptor.promise();
 }
 
-Tally Groups::TallyOf(const GroupId& id) const {
+PartitionCounters Groups::CountersOf(const GroupId& id) const {
   const auto group = groups_.find(id);
-  return group == groups_.end() ? Tally() : group->second->acceptor.slot().head.tally;
+  return group == groups_.end() ? PartitionCounters() : group->second->acceptor.slot().head.counters;
 }
 
 Async<GroupState> Groups::Describe(GroupId id) {
@@ -333,7 +333,7 @@ Async<> Groups::HandOver() {
   env_.on_leader_idle();
   co_await WaitUntil(*idle, *shard_->env.clock, shard_->ReplicaDeadline());
   env_.on_leader_idle = nullptr;
-  lane_.SendNotices();
+  step_batcher_.SendNotices();
   // The notices are sent once more, so that their answers can be awaited.
   for (Group* group : owned) notices_.OnResigned(&group->context);
   co_await notices_.Flush();

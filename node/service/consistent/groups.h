@@ -17,8 +17,8 @@
 #include "node/service/consistent/catch_up.h"
 #include "node/service/consistent/group_batches.h"
 #include "node/service/consistent/group_context.h"
-#include "node/service/consistent/lane.h"
 #include "node/service/consistent/notices.h"
+#include "node/service/consistent/step_batcher.h"
 #include "node/service/consistent/wide_reads.h"
 
 namespace dynamo::consistent {
@@ -73,7 +73,7 @@ class Groups {
   // nullopt: this shard does not lead the group.
   std::optional<Ballot> TermLed(const GroupId& id) const;
   // Of the last step that this node has accepted.
-  Tally TallyOf(const GroupId& id) const;
+  PartitionCounters CountersOf(const GroupId& id) const;
   // Finds the leader by a read. The group is of this shard.
   Async<GroupState> Describe(GroupId id);
 
@@ -124,7 +124,7 @@ class Groups {
   GroupBatches batches_;
   WideReads wide_reads_;
   Notices notices_;
-  Lane lane_;
+  StepBatcher step_batcher_;
   GroupEnv env_;
   CatchUps catch_ups_;
   std::set<std::string, std::less<>> types_;

@@ -8,7 +8,7 @@
 #include "node/core/antientropy/leaf_range.h"
 #include "node/env/async/awaited.h"
 #include "node/service/base/phase_messages.h"
-#include "node/service/consistent/lane.h"
+#include "node/service/consistent/step_batcher.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo::consistent {
@@ -25,9 +25,9 @@ constexpr Duration kLongRun = 4 * kTurnOfAStep;
 constexpr Duration kAllConfirmEvery = GroupContext::kLoyalFor / 3;
 
 // A call takes about as long as handling so many bytes, and so does a microsecond of its procedure.
-constexpr int64_t kCostOfACall = 2048, kCostOfAMicrosecond = 100;
+constexpr int64_t kCallCost = 2048, kCostPerMicrosecond = 100;
 
-int64_t CostOf(const WaitingCall& waiting) { return kCostOfACall + std::ssize(waiting.call.arguments()); }
+int64_t CostOf(const WaitingCall& waiting) { return kCallCost + std::ssize(waiting.call.arguments()); }
 
 bool IsEmptyChange(const peer::GroupCall& call) {
   return call.mode() == peer::GroupCall::CHANGE && static_cast<ProcedureId>(call.procedure()) == ProcedureId::kNothing;
@@ -76,7 +76,7 @@ void Leader::Enqueue(WaitingCall call) {
   // A leader whose disk stands still drops no call, and the senders keep repeating theirs.
   const WaitingCall* const oldest = waiting_.FirstOf(tenant);
   const bool is_stuck =
-      oldest != nullptr && oldest->deadline <= call.arrived && call.call.ByteSizeLong() > ValueRoom::kUncountedBytes;
+      oldest != nullptr && oldest->deadline <= call.arrived && call.call.ByteSizeLong() > MemoryQuota::kUncountedBytes;
   if (is_stuck || queue_.size() + waiting_.size() + aside_.size() >= shard_->config->key_waiters_max) {
     shard_->metrics->shed.Add();
     const std::optional<WaitingCall> other = is_stuck ? std::nullopt : waiting_.ShedFor(tenant);
@@ -171,9 +171,9 @@ Status Leader::CheckMayLead() {
 
 // Rule 5.
 Async<Status> Leader::Open() {
-  const Result<ValueRoom::Share> room = co_await AwaitRoomForOpening();
+  const Result<MemoryQuota::Share> room = co_await AwaitRoomForOpening();
   if (!room) co_return Fail(room.error());
-  if (room->bytes() > ValueRoom::kSmallBytes) group_->env->on_slow_work();
+  if (room->bytes() > MemoryQuota::kSmallBytes) group_->env->on_slow_work();
   const Ballot term{group_->highest_term().round + 1, group_->boot(), shard_->self};
   group_->OnTerm(term);
   Round::Question prepare{{}, [this, term](TopologyVersion at) { return acceptor_->Prepare(term, at); }};
@@ -207,11 +207,11 @@ Async<Status> Leader::Open() {
 }
 
 // The slots of the other owners mostly equal this node's.
-Async<Result<ValueRoom::Share>> Leader::AwaitRoomForOpening() {
+Async<Result<MemoryQuota::Share>> Leader::AwaitRoomForOpening() {
   const Result<size_t> bytes =
       (co_await acceptor_->Read()).map([](const Proposal& held) { return BytesOf(held.step); });
   if (!bytes) co_return Fail(bytes.error());
-  Result<ValueRoom::Share> room = co_await shard_->memory.steps.Await(*bytes, shard_->ReplicaDeadline(*bytes));
+  Result<MemoryQuota::Share> room = co_await shard_->memory.steps.Await(*bytes, shard_->ReplicaDeadline(*bytes));
   co_return room ? std::move(room) : Fail(room.error().WithCode(Errc::kUnavailable));
 }
 
@@ -254,13 +254,13 @@ Async<Status> Leader::ServeSome() {
     if (auto phases = PhasesOf(*trace.times, std::max(staged - arrived, Duration(0))))
       *answer->mutable_phases() = *std::move(phases);
   };
-  Result<ValueRoom::Share> room =
+  Result<MemoryQuota::Share> room =
       co_await shard_->memory.steps.Await(std::exchange(room_wanted_, 0), queue_.front().deadline);
   if (!room) {
     Take(0).answer(Fail(std::move(room.error())));
     co_return Status{};
   }
-  if (room->bytes() > ValueRoom::kSmallBytes) group_->env->on_slow_work();
+  if (room->bytes() > MemoryQuota::kSmallBytes) group_->env->on_slow_work();
   LoadedObjects loaded{*std::move(room)};
   const Result<size_t> count = co_await LoadCurrent(&loaded);
   if (!count) co_return Fail(count.error());
@@ -277,7 +277,7 @@ Async<Status> Leader::ServeSome() {
   DYNAMO_CHECK(term_ && term_->ballot().node == shard_->self);  // Rule 5: no call runs before the opening is decided.
   StepBuilder step(std::move(loaded.objects),
                    {term_->last_version(), shard_->CorrectedWallTime(), SpaceOfMajority(), group_->id.partition,
-                    term_->decided().head.tally, shard_->MedianWallTime(), shard_->topology().partitions});
+                    term_->decided().head.counters, shard_->MedianWallTime(), shard_->topology().partitions});
   const TimePoint began = shard_->Now();
   std::vector<Answer> results = RunCalls(*count, loaded.pages, &step);
   group_->env->OnCallsRan(began);
@@ -290,7 +290,7 @@ Async<Status> Leader::ServeSome() {
     room_wanted_ = bytes;
     co_return Status{};
   }
-  if (bytes > ValueRoom::kSmallBytes || shard_->Now() - began > kLongRun) group_->env->on_slow_work();
+  if (bytes > MemoryQuota::kSmallBytes || shard_->Now() - began > kLongRun) group_->env->on_slow_work();
   std::vector<std::tuple<OnAnswer, TimePoint, peer::GroupAnswer>> answers;
   using enum StepBuilder::Receipts;
   StepBuilder::Receipts receipts = kCarried;
@@ -319,7 +319,7 @@ Async<Status> Leader::ServeSome() {
 
   Bytes writes = step.Writes(receipts, &carried_);
   const bool changes = !writes.empty();
-  auto round = changes ? DecideNext(term_->Next(step.last_version(), step.tally()), std::move(writes)) : Confirm();
+  auto round = changes ? DecideNext(term_->Next(step.last_version(), step.counters()), std::move(writes)) : Confirm();
   Status done = co_await std::move(round);
   if (done) supported_until_ = began + GroupContext::kLoyalFor;
   for (auto& [send, arrived, answer] : answers) {
@@ -388,7 +388,7 @@ std::vector<Answer> Leader::RunCalls(size_t count, const std::map<size_t, Page>&
     bytes += answer.reply().size();
     // A longer time may be that of a paused thread, and ends the step anyway.
     const Duration ran = std::min<Duration>(shard_->Now() - began, kTurnOfAStep);
-    waiting_.Charge(waiting.tenant(), std::ssize(answer.reply()) + kCostOfAMicrosecond * ran.count());
+    waiting_.Charge(waiting.tenant(), std::ssize(answer.reply()) + kCostPerMicrosecond * ran.count());
     answers.emplace_back(std::move(answer));
   }
   return answers;
@@ -605,8 +605,9 @@ Async<Status> Leader::Confirm() {
 Async<Status> Leader::DecideNext(Slot next, Bytes writes) {
   const Proposal proposal{next.term, {next.head, std::make_shared<const Bytes>(std::move(writes)), nullptr}};
   const auto on_lagging = [this](NodeId owner) { shard_->env.scope->Spawn(SendSlot(owner, /*needed=*/false)); };
-  using enum Lane::Outcome;
-  const Lane::Outcome outcome = co_await group_->env->lane->Decide({group_, acceptor_, proposal, on_lagging});
+  using enum StepBatcher::Outcome;
+  const StepBatcher::Outcome outcome =
+      co_await group_->env->step_batcher->Decide({group_, acceptor_, proposal, on_lagging});
   if (outcome == kUndecided || outcome == kLate) {
     if (Status decided = co_await Decide(proposal, /*needed=*/outcome == kLate); !decided) co_return decided;
   }
@@ -639,7 +640,7 @@ Async<Status> Leader::Decide(Proposal proposal, bool needed) {
 Async<> Leader::OnDecided(Slot step, bool is_merged) {
   shard_->metrics->steps_decided.Add();
   ++group_->env->steps;
-  group_->env->lane->OnDecided(group_, step);
+  group_->env->step_batcher->OnDecided(group_, step);
   // The step is decided, but a leader without its objects cannot go on.
   if (!is_merged && !co_await acceptor_->OnDecided(step)) resigning_ = true;
 }
@@ -660,7 +661,7 @@ Async<> Leader::SendSlot(NodeId owner, bool needed) {
   if (deciding_ != nullptr) {
     deciding_->Ask(owner);
   } else if (term_) {
-    group_->env->lane->OnDecided(group_, term_->decided());
+    group_->env->step_batcher->OnDecided(group_, term_->decided());
   }
 }
 

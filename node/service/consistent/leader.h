@@ -87,7 +87,7 @@ class Leader {
   void End(const Error& why);
   Status CheckMayLead();
   Async<Status> Open();
-  Async<Result<ValueRoom::Share>> AwaitRoomForOpening();
+  Async<Result<MemoryQuota::Share>> AwaitRoomForOpening();
   // A linearizable read of nothing.
   Async<Status> Read(std::function<void()> before_run);
 

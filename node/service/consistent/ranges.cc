@@ -130,7 +130,7 @@ Async<Result<Page>> LoadPage(GroupContext* group, Range range, LoadedObjects* lo
 }
 
 std::optional<Page> TryLoadPage(GroupContext* group, const Range& range, EmptyNames* known_empty) {
-  if (range.bytes_max > ValueRoom::kSmallBytes) return std::nullopt;
+  if (range.bytes_max > MemoryQuota::kSmallBytes) return std::nullopt;
   std::optional<IndexEntries> read = TryReadIndexEntries(group, range, known_empty);
   if (!read) return std::nullopt;
   Page page;

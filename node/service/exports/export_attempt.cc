@@ -10,15 +10,15 @@ namespace dynamo {
 namespace {
 
 // The sorted changes, a file of the log, an index, a window, and a data file, which grows by copying.
-constexpr size_t kBuffersOfAnExport = 6;
+constexpr size_t kBuffersPerExport = 6;
 constexpr size_t kBytesBetweenPauses = 64u << 10;
 
 // In ring order.
 std::vector<std::string> IndexesOfTables(const peer::BackupManifest& manifest) {
   std::multimap<uint32_t, std::string> by_partition;
-  for (const peer::BackedUpTree& tree : manifest.trees()) {
-    if (tree.consistent_type() == kTablesType && !tree.index().empty())
-      by_partition.emplace(tree.partition(), tree.index());
+  for (const peer::BackedUpPart& part : manifest.parts()) {
+    if (part.consistent_type() == kTablesType && !part.index().empty())
+      by_partition.emplace(part.partition(), part.index());
   }
   std::vector<std::string> names;
   for (auto& [partition, name] : by_partition) names.push_back(std::move(name));
@@ -38,8 +38,8 @@ ExportAttempt::ExportAttempt(LocalShard* shard, BackupStoragePtr log, BackupStor
       files_(std::move(destination), state, buffer_bytes_) {}
 
 Async<Status> ExportAttempt::Run() {
-  const Result<Headroom::Promise> memory = co_await shard_->memory.AwaitHeadroom(
-      Headroom::Rank::kScans, kBuffersOfAnExport * buffer_bytes_, shard_->Now() + std::chrono::minutes(1));
+  const Result<Headroom::Reservation> memory = co_await shard_->memory.AwaitHeadroom(
+      Headroom::Rank::kScans, kBuffersPerExport * buffer_bytes_, shard_->Now() + std::chrono::minutes(1));
   if (!memory) co_return Fail(memory.error());
   if (Status begun = co_await files_.Begin(); !begun) co_return begun;
   if (Status read = co_await ReadManifest(); !read) co_return read;

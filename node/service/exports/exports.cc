@@ -15,7 +15,7 @@ constexpr size_t kRunningExportsMax = 300;
 constexpr Duration kTokenLasts = std::chrono::hours(8), kExportListedFor = std::chrono::days(90);
 
 constexpr size_t kRunningBytesMax = 1u << 20;
-constexpr int kSwapsOfAnExportMax = 20;
+constexpr int kSwapsPerExportMax = 20;
 
 // No export that began at that time or later has a lower id.
 std::string FirstIdSince(WallMicros now, Duration age) {
@@ -46,7 +46,7 @@ Async<Status> Exports::StoreRunning(Running running) {
 }
 
 Async<Status> Exports::ChangeRunning(std::function<void(std::vector<TableExport>*)> change) {
-  for (int attempt = 0; attempt < kSwapsOfAnExportMax; ++attempt) {
+  for (int attempt = 0; attempt < kSwapsPerExportMax; ++attempt) {
     Result<Running> running = co_await ReadRunning();
     if (!running) co_return Fail(std::move(running.error()));
     change(&running->exports);
@@ -128,7 +128,7 @@ Async<Result<TableExport>> Exports::Start(ExportOrder order) {
                           TableExport::State::kRunning, now};
   const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   if (!turn) co_return Fail(ExportsKeepChanging());
-  for (int attempt = 0; attempt < kSwapsOfAnExportMax; ++attempt) {
+  for (int attempt = 0; attempt < kSwapsPerExportMax; ++attempt) {
     Result<TableExport> started = co_await TryToAdd(added);
     if (started || started.error().code != Errc::kConflict) co_return started;
   }

@@ -10,14 +10,14 @@ namespace {
 // The pause after a batch is this for each one that travels, so it grows with the root of the round trip.
 constexpr Duration kPauseForABatch = std::chrono::milliseconds(8);
 constexpr size_t kSamplesMax = 64;
-constexpr size_t kOutboxBatchBytes = 2 * ValueRoom::kSmallBytes;
+constexpr size_t kOutboxBatchBytes = 2 * MemoryQuota::kSmallBytes;
 constexpr Duration kCursorStoredAfter = std::chrono::seconds(5);
 // A receiver that restarts asks for a batch. This covers the loss of that message.
 constexpr Duration kProbeEvery = std::chrono::minutes(10);
 
-bool DiffersInPositions(Mark mark, const std::optional<Mark>& other) {
-  if (other) mark.witness = other->witness;
-  return mark != other;
+bool DiffersInPositions(ReplicationProgress progress, const std::optional<ReplicationProgress>& other) {
+  if (other) progress.history_point = other->history_point;
+  return progress != other;
 }
 
 std::string_view TextOfRefusal(Arrived::Outcome outcome) {
@@ -42,7 +42,7 @@ BatchSender::BatchSender(GlobalContext* context, Outbox* outbox, const ListedRep
       counters_(context->CountersOf(site_)),
       job_(context->calls, &context->failures, outbox->partition, [this] { return Turn(); }) {}
 
-void BatchSender::Begin(const std::optional<Mark>& cursor) {
+void BatchSender::Begin(const std::optional<ReplicationProgress>& cursor) {
   progress_.OnTermBegun(cursor);
   last_answer_ = sent_;
   store_at_.reset();
@@ -52,7 +52,7 @@ void BatchSender::Begin(const std::optional<Mark>& cursor) {
 }
 
 void BatchSender::OnAppended() {
-  if (OwnWritesIn(answered()) >= outbox_->end && works()) through_ = shard_->Now();
+  if (OwnWritesIn(answered()) >= outbox_->end && is_leader()) through_ = shard_->Now();
   if (context_->links->reachable.contains(site_)) job_.Wake();
 }
 
@@ -62,41 +62,41 @@ void BatchSender::Probe() {
   job_.Wake();
 }
 
-bool BatchSender::works() const {
+bool BatchSender::is_leader() const {
   return !retired_ && outbox_->term && outbox_->term == context_->calls->TermLed(outbox_->partition);
 }
 
 WallMicros BatchSender::ClockOfReceiver() const {
   if (!clock_) return 0;
   const auto passed = std::chrono::duration_cast<std::chrono::microseconds>(shard_->Now() - clock_->first);
-  return std::min(clock_->second, ItemStamp::kTimeMax) + static_cast<WallMicros>(passed.count());
+  return std::min(clock_->second, ItemVersion::kTimeMax) + static_cast<WallMicros>(passed.count());
 }
 
 void BatchSender::Review() {
-  const bool may_send = works() && context_->links->reachable.contains(site_);
-  if (!may_send) walk_room_.reset();
+  const bool may_send = is_leader() && context_->links->reachable.contains(site_);
+  if (!may_send) backfill_room_.reset();
   if (shard_->Now() >= probe_at_) progress_.RequestProbe();
-  const bool stores = works() && is_cursor_due();
+  const bool stores = is_leader() && is_cursor_due();
   const bool has_work = progress_.is_held() || progress_.HasNews(outbox_->end) || progress_.is_walking();
   if (stores || (may_send && has_work)) job_.Wake();
 }
 
 Async<Result<Duration>> BatchSender::Turn() {
   const TablePtr table = context_->Find(outbox_->self);
-  if (table == nullptr || !works()) co_return Job::kUntilWoken;
+  if (table == nullptr || !is_leader()) co_return Job::kUntilWoken;
   if (is_cursor_due()) co_return (co_await StoreCursor(table)).map([] { return Job::kNoPause; });
   if (!context_->links->reachable.contains(site_)) co_return Job::kUntilWoken;
-  switch (progress_.Next(shard_->Now(), /*has_page=*/walk_room_.has_value())) {
+  switch (progress_.Next(shard_->Now(), /*has_page=*/backfill_room_.has_value())) {
     case SendProgress::Action::kAwaitAnswer: co_return Job::kUntilWoken;  // Each answer wakes the job.
     case SendProgress::Action::kPause: co_return progress_.retry_at() - shard_->Now();
     case SendProgress::Action::kSend: break;
   }
   progress_.Resume();
-  PrepareWalk();
+  PrepareBackfill();
 
-  // Only a read shows whether the walk may begin.
-  const bool asks_to_walk = progress_.is_walking() && !may_walk_;
-  if (!progress_.HasNews(outbox_->end) && !walk_room_ && !asks_to_walk) co_return Job::kUntilWoken;
+  // Only a read shows whether the backfill may begin.
+  const bool asks_to_backfill = progress_.is_walking() && !may_backfill_;
+  if (!progress_.HasNews(outbox_->end) && !backfill_room_ && !asks_to_backfill) co_return Job::kUntilWoken;
   Result<Duration> pause = co_await SendNext(table);
   if (!pause) {
     progress_.OnFailure(pause.error(), shard_->Now());
@@ -105,20 +105,21 @@ Async<Result<Duration>> BatchSender::Turn() {
   co_return pause;
 }
 
-void BatchSender::PrepareWalk() {
+void BatchSender::PrepareBackfill() {
   if (!progress_.is_walking() || progress_.has_failed()) {
-    walk_room_.reset();
+    backfill_room_.reset();
     return;
   }
-  if (!may_walk_ || walk_room_ || awaits_walk_) return;
-  awaits_walk_ = true;
-  shard_->env.scope->Spawn(AwaitTurnToWalk());
+  if (!may_backfill_ || backfill_room_ || awaits_backfill_) return;
+  awaits_backfill_ = true;
+  shard_->env.scope->Spawn(AwaitTurnToBackfill());
 }
 
-// The procedure also checks the witness of a mark that this leader has not made (rule G17).
+// The procedure also checks the history point of a progress record that this leader has not made (rule G17).
 Async<Status> BatchSender::StoreCursor(TablePtr table) {
   store_at_.reset();
-  consistent::Call call = CallOn({}, Acknowledge{outbox_->self, receiver_, answered(), context_->tables->life()});
+  consistent::Call call =
+      CallOn({}, Acknowledge{outbox_->self, receiver_, answered(), context_->tables->leader_epoch()});
   call.group.partition = outbox_->partition;
   const Result<ReplicaRecord> record =
       (co_await context_->catalog->RunFenced(std::move(table), &call)).and_then(Decode<ReplicaRecord>);
@@ -129,7 +130,7 @@ Async<Status> BatchSender::StoreCursor(TablePtr table) {
 
 Status BatchSender::OnCursorNotStored(const Error& error) {
   if (error.code == Errc::kInvalidArgument) {
-    // The receiver's next answer replaces a malformed mark.
+    // The receiver's next answer replaces a malformed progress.
     progress_.set_answered(std::nullopt);
   } else {
     store_at_ = shard_->Now();
@@ -138,14 +139,14 @@ Status BatchSender::OnCursorNotStored(const Error& error) {
   return Fail(error);
 }
 
-Async<> BatchSender::AwaitTurnToWalk() {
-  const size_t unpaid = std::exchange(unpaid_walk_bytes_, 0);
+Async<> BatchSender::AwaitTurnToBackfill() {
+  const size_t unpaid = std::exchange(unpaid_backfill_bytes_, 0);
   co_await shard_->background_admission.Spend(unpaid, Urgency::kAwaited);
-  Result<ValueRoom::Share> room =
+  Result<MemoryQuota::Share> room =
       co_await context_->RoomOf(site_).Await(kOutboxBatchBytes, shard_->Now() + shard_->config->site_timeout);
-  awaits_walk_ = false;
-  if (!works()) co_return;
-  if (room) walk_room_ = *std::move(room);
+  awaits_backfill_ = false;
+  if (!is_leader()) co_return;
+  if (room) backfill_room_ = *std::move(room);
   job_.Wake();
 }
 
@@ -157,7 +158,7 @@ Async<Result<BatchSender::Listed>> BatchSender::ListOutbox(TablePtr table, ReadB
   Range range = RangeWithPrefix(layout.RecordOf(outbox_->self, outbox_->partition));
   range.KeepAfter(layout.OutboxEntry(outbox_->self, outbox_->partition, position).key);
   range.keys_max = static_cast<uint32_t>(progress_.keys_max());
-  range.bytes_max = std::clamp<uint64_t>(outbox_->end - position, ValueRoom::kUncountedBytes, kSmallPageBytes);
+  range.bytes_max = std::clamp<uint64_t>(outbox_->end - position, MemoryQuota::kUncountedBytes, kSmallPageBytes);
   const Result<Records> page =
       (co_await context_->calls->Run(CallOnRange(std::move(range), Look(), peer::GroupCall::LEADER_READ)))
           .and_then(Decode<Records>);
@@ -191,19 +192,19 @@ void BatchSender::ReportPace(const Sent& sent) const {
 
 Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   const bool was_probing = progress_.TakeProbe();
-  std::optional<ValueRoom::Share> room = std::exchange(walk_room_, std::nullopt);
+  std::optional<MemoryQuota::Share> room = std::exchange(backfill_room_, std::nullopt);
   const bool has_page = room.has_value();
   ReadBatch read{outbox_->self, receiver_, kOutboxBatchBytes, hashes_, progress_.known()};
   std::vector<KeyName> keys;
   Result<Listed> listed = Listed();
   const bool is_behind = read.known && read.known->through < outbox_->end;
-  if (is_behind && (may_walk_ || read.known->proved) && !progress_.has_failed())
+  if (is_behind && (may_backfill_ || read.known->complete_through) && !progress_.has_failed())
     listed = co_await ListOutbox(table, &read, &keys);
   if (!listed) co_return Fail(std::move(listed.error()));
   if (!room) {
     const size_t wanted = std::max(listed->bytes, room_wanted_);
     room_wanted_ = 0;
-    Result<ValueRoom::Share> share =
+    Result<MemoryQuota::Share> share =
         co_await context_->RoomOf(site_).Await(wanted, shard_->Now() + shard_->config->site_timeout);
     if (!share) co_return Fail(std::move(share.error()));
     room = *std::move(share);
@@ -212,7 +213,7 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   consistent::Call call = CallOn(std::move(keys), read, peer::GroupCall::READ);
   call.group.partition = outbox_->partition;
   if (has_page) {
-    call.range = RangeOfWalk(table->layout, table->schema(), outbox_->partition, *read.known);
+    call.range = RangeOfBackfill(table->layout, table->schema(), outbox_->partition, *read.known);
     call.range->keys_max = static_cast<uint32_t>(progress_.keys_max());
     call.range->bytes_max = kSmallPageBytes;
   }
@@ -221,7 +222,7 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   consistent::Reply reply = co_await context_->catalog->RunFenced(table, &call);
   Result<BatchRead> found = reply.and_then(Decode<BatchRead>);
   if (!found) co_return Fail(std::move(found.error()));
-  const bool is_current = !progress_.is_held() && works();
+  const bool is_current = !progress_.is_held() && is_leader();
   const bool may_send = is_current && (has_page || room->Grow(reply->size()));
   if (!may_send) {
     room_wanted_ = reply->size();
@@ -230,21 +231,21 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   }
   if (appends == outbox_->appends) outbox_->end = found->end;
   AddSample({asked, found->last_own});
-  const bool has_leave_to_walk = found->may_walk && !may_walk_;
-  may_walk_ = found->may_walk;
+  const bool has_leave_to_backfill = found->may_backfill && !may_backfill_;
+  may_backfill_ = found->may_backfill;
   Batch& batch = found->batch;
-  if (!was_probing && !DiffersInPositions(batch.mark, progress_.known())) {
-    if (has_leave_to_walk) co_return Job::kNoPause;
-    co_return may_walk_ ? 2 * LeaderJob::kSoon : Job::kUntilWoken;
+  if (!was_probing && !DiffersInPositions(batch.progress, progress_.known())) {
+    if (has_leave_to_backfill) co_return Job::kNoPause;
+    co_return may_backfill_ ? 2 * LeaderJob::kSoon : Job::kUntilWoken;
   }
 
   ++sent_;
-  const Sent sent{sent_,   batch.mark,        batch.entries.size(), has_page, batch.page.has_value(),
+  const Sent sent{sent_,   batch.progress,    batch.entries.size(), has_page, batch.page.has_value(),
                   *listed, table->schema().id};
-  if (has_page) unpaid_walk_bytes_ += batch.page ? batch.page->bytes : reply->size();
+  if (has_page) unpaid_backfill_bytes_ += batch.page ? batch.page->bytes : reply->size();
   const bool has_backlog = read.ends.size() == progress_.keys_max() || 2 * listed->bytes > kOutboxBatchBytes;
   batch.opens_term = progress_.opens_term();
-  progress_.OnSent(batch.mark, has_page);
+  progress_.OnSent(batch.progress, has_page);
   probe_at_ = shard_->Now() + kProbeEvery;
   Async<Result<Arrived>> answer =
       context_->Ask(site_, SendBatch{RouteTo(*table, receiver_), outbox_->partition, std::move(batch)}, kNoDeadline,
@@ -254,7 +255,7 @@ Async<Result<Duration>> BatchSender::SendNext(TablePtr table) {
   co_return static_cast<int64_t>(progress_.in_flight()) * kPauseForABatch;
 }
 
-Async<> BatchSender::AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, ValueRoom::Share /*room*/) {
+Async<> BatchSender::AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, MemoryQuota::Share /*room*/) {
   const Result<Arrived> arrived = co_await std::move(answer);
   progress_.OnReturned();
   if (sent.number > last_answer_) {
@@ -265,17 +266,17 @@ Async<> BatchSender::AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, Value
       progress_.OnFailure(arrived.error(), shard_->Now());
     }
   }
-  if (works()) job_.Wake();
+  if (is_leader()) job_.Wake();
 }
 
 void BatchSender::OnAnswer(const Sent& sent, const Arrived& arrived) {
   const bool is_accepted = arrived.outcome == Arrived::Outcome::kAccepted;
   clock_ = {shard_->Now(), arrived.now};
-  const std::optional<Mark> before = answered();
-  progress_.set_answered(is_accepted ? sent.mark : arrived.mark);
+  const std::optional<ReplicationProgress> before = answered();
+  progress_.set_answered(is_accepted ? sent.progress : arrived.progress);
   if (before != answered()) {
-    // Walks wait for the stored cursors to have the list (rule G20).
-    const bool is_urgent = !is_accepted || !before || before->list != sent.mark.list;
+    // Backfills wait for the stored cursors to have the list (rule G20).
+    const bool is_urgent = !is_accepted || !before || before->list != sent.progress.list;
     const TimePoint due = shard_->Now() + (is_urgent ? Duration(0) : kCursorStoredAfter);
     store_at_ = std::min(store_at_.value_or(due), due);
   }
@@ -298,7 +299,7 @@ void BatchSender::OnAccepted(const Sent& sent, const Arrived& arrived) {
     if (!sent.has_hash && sent.entries > 0) hashes_ = 2 * arrived.stored < sent.entries;
   }
   accepted_ = sent.number;
-  progress_.OnAccepted(sent.mark, outbox_->end);
+  progress_.OnAccepted(sent.progress, outbox_->end);
 }
 
 void BatchSender::OnRefused(Arrived::Outcome outcome) {
@@ -308,7 +309,7 @@ void BatchSender::OnRefused(Arrived::Outcome outcome) {
   } else if (outcome == kOtherPage) {
     hashes_ = false;
   }
-  if (outcome == kOtherMark || outcome == kOtherPage) return progress_.OnRefused();
+  if (outcome == kOtherProgress || outcome == kOtherPage) return progress_.OnRefused();
   progress_.OnFailure({Errc::kUnavailable, fmt::format("site {}: {}", site_, TextOfRefusal(outcome))}, shard_->Now());
 }
 

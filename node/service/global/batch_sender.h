@@ -1,6 +1,6 @@
 // Sends one partition of a global table to one other replica, from the partition's leader (rules G7 to G9).
 //
-// Batches of the outbox do not wait for the answers to earlier ones. A batch with a page of a walk travels alone.
+// Batches of the outbox do not wait for the answers to earlier ones. A batch with a page of a backfill travels alone.
 // SendProgress has the states.
 #pragma once
 
@@ -29,20 +29,20 @@ class BatchSender {
   BatchSender(GlobalContext* context, Outbox* outbox, const ListedReplica& receiver);
 
   // In each term, before all other calls.
-  void Begin(const std::optional<Mark>& cursor);
+  void Begin(const std::optional<ReplicationProgress>& cursor);
   // Precedes the rise of the outbox's end.
   void OnAppended();
-  // Sends a batch even if it is empty, to hear the receiver's mark.
+  // Sends a batch even if it is empty, to hear the receiver's progress.
   void Probe();
   // Call it once a second.
   void Review();
   // The receiver is no longer listed.
   void Retire() { retired_ = true; }
   // It may be destroyed.
-  bool idle() const { return !job_.running() && progress_.in_flight() == 0 && !awaits_walk_; }
+  bool idle() const { return !job_.running() && progress_.in_flight() == 0 && !awaits_backfill_; }
 
   // The receiver's last answer.
-  const std::optional<Mark>& answered() const { return progress_.answered(); }
+  const std::optional<ReplicationProgress>& answered() const { return progress_.answered(); }
   // What clients of the partition have written here before this time has arrived.
   TimePoint through() const { return through_; }
   // The receiver has accepted a batch that was sent after the last Probe.
@@ -64,25 +64,26 @@ class BatchSender {
   // What is known of a batch while it travels.
   struct Sent {
     uint64_t number = 0;
-    Mark mark;
+    ReplicationProgress progress;
     size_t entries = 0;
     bool has_page = false, has_hash = false;
     Listed listed;
     uint64_t table = 0;
   };
 
-  bool works() const;
+  bool is_leader() const;
   bool is_cursor_due() const { return store_at_ && shard_->Now() >= *store_at_; }
   Async<Result<Duration>> Turn();
   Async<Status> StoreCursor(TablePtr table);
   Status OnCursorNotStored(const Error& error);
-  void PrepareWalk();
+  void PrepareBackfill();
   Async<Result<Duration>> SendNext(TablePtr table);
-  // Adds the keys that follow the known mark to the call, and returns the size of their items. Both outlive the call.
+  // Adds the keys that follow the known progress to the call, and returns the size of their items. Both outlive the
+  // call.
   Async<Result<Listed>> ListOutbox(TablePtr table, ReadBatch* read, std::vector<KeyName>* keys);
   void ReportPace(const Sent& sent) const;
-  Async<> AwaitTurnToWalk();
-  Async<> AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, ValueRoom::Share room);
+  Async<> AwaitTurnToBackfill();
+  Async<> AwaitAnswer(Async<Result<Arrived>> answer, Sent sent, MemoryQuota::Share room);
   void OnAnswer(const Sent& sent, const Arrived& arrived);
   void OnAccepted(const Sent& sent, const Arrived& arrived);
   void OnRefused(Arrived::Outcome outcome);
@@ -103,9 +104,9 @@ class BatchSender {
   std::optional<TimePoint> store_at_;  // The last answer is not the stored cursor.
   size_t room_wanted_ = 0;
 
-  bool may_walk_ = false, hashes_ = true, awaits_walk_ = false;
-  std::optional<ValueRoom::Share> walk_room_;
-  size_t unpaid_walk_bytes_ = 0;
+  bool may_backfill_ = false, hashes_ = true, awaits_backfill_ = false;
+  std::optional<MemoryQuota::Share> backfill_room_;
+  size_t unpaid_backfill_bytes_ = 0;
 
   std::deque<Sample> samples_;  // Of the reads that the receiver has not reached.
   TimePoint through_ = kSinceEver;

@@ -167,7 +167,7 @@ Async<Result<Bytes>> GlobalContext::Send(std::string site, Bytes call, TimePoint
                  fmt::format("site {}: {}", site, ReplaceInvalidUtf8(why.substr(0, kErrorBytesMax))));
 }
 
-ValueRoom& GlobalContext::RoomOf(const std::string& site) {
+MemoryQuota& GlobalContext::RoomOf(const std::string& site) {
   return rooms_
       .try_emplace(site, shard->env.scope, shard->env.clock, kBatchesBytesMax, shard->config->headroom,
                    Headroom::Rank::kRequests)

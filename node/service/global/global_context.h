@@ -56,7 +56,7 @@ class GlobalContext {
   // kInvalidArgument: this site's list for tables lacks the site.
   Status CheckTrusts(const std::string& site) const;
   // For the batches on their way to the site.
-  ValueRoom& RoomOf(const std::string& site);
+  MemoryQuota& RoomOf(const std::string& site);
 
   struct Counters {
     Counter &sent, &walked;
@@ -78,7 +78,7 @@ class GlobalContext {
   uint64_t refreshes_ = 0;  // That have begun.
   Status refreshed_;        // By the last of them.
   TimePoint may_hurry_at_{};
-  std::map<std::string, ValueRoom> rooms_;
+  std::map<std::string, MemoryQuota> rooms_;
   Job job_;
 };
 

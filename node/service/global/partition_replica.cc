@@ -7,8 +7,8 @@
 namespace dynamo::table {
 namespace {
 
-// So much less often are the graves read while one has a time in the future.
-constexpr int kPeriodsForEarlyGraves = 10;
+// So much less often are the delete markers read while one has a time in the future.
+constexpr int kPeriodsForEarlyDeleteMarkers = 10;
 
 Status BecomeStale(Definition* definition) {
   SetPhase(definition->replication->self, ReplicaPhase::kStale, &*definition->replication);
@@ -32,14 +32,14 @@ void PartitionReplica::OnNews(const Surroundings::ReplicaNews& news) {
   ++outbox_.appends;
   if (const auto sender = senders_.find(news.restarted); sender != senders_.end()) sender->second.Probe();
   if (!news.is_stale) return;
-  // The step may not be decided: a deposed leader does not know the witnesses of its successor.
+  // The step may not be decided: a deposed leader does not know the history points of its successor.
   adopted_ = 0;
   job_.Wake();
 }
 
 void PartitionReplica::OnRecord(const ReplicaRecord& record) {
   proved_ = record.ProvedByAll();
-  last_grave_ = record.last_grave;
+  last_delete_marker_ = record.last_delete_marker;
   is_stale_ |= record.stale;
   if (is_stale_) job_.Wake();
 }
@@ -85,7 +85,7 @@ Async<Result<Duration>> PartitionReplica::Turn() {
   } else if (HasToAdopt(*table)) {
     pause = co_await AdoptTerms(table);
   } else if (context_->shard->Now() >= purge_at_) {
-    pause = (co_await PurgeOldGraves(table)).map([] { return Job::kUntilWoken; });
+    pause = (co_await PurgeOldDeleteMarkers(table)).map([] { return Job::kUntilWoken; });
   }
   if (pause) co_return pause;
   if (pause.error().code == Errc::kNotFound) {
@@ -140,18 +140,18 @@ bool PartitionReplica::StartSenders(const Table& table, const ReplicaRecord& rec
   return has_all;
 }
 
-Async<Status> PartitionReplica::PurgeOldGraves(TablePtr table) {
+Async<Status> PartitionReplica::PurgeOldDeleteMarkers(TablePtr table) {
   LocalShard* const shard = context_->shard;
-  uint64_t position = std::min(proved_earlier_, last_grave_);
-  Range range = Range{table->layout.Bucket(BucketKind::kGraves, outbox_.self)}.Within(outbox_.partition);
-  range.bytes_max = ValueRoom::kUncountedBytes;
-  WallMicros slowest_clock = ItemStamp::kTimeMax;
+  uint64_t position = std::min(proved_earlier_, last_delete_marker_);
+  Range range = Range{table->layout.Bucket(BucketKind::kDeleteMarkers, outbox_.self)}.Within(outbox_.partition);
+  range.bytes_max = MemoryQuota::kUncountedBytes;
+  WallMicros slowest_clock = ItemVersion::kTimeMax;
   for (const auto& [id, sender] : senders_) slowest_clock = std::min(slowest_clock, sender.ClockOfReceiver());
   bool has_early = false;
   for (bool goes_on = position > purged_; goes_on;) {
-    const consistent::Call call = CallOnRange(range, PurgeGraves{outbox_.self, position, slowest_clock});
-    const Result<GravesPurged> page =
-        (co_await context_->catalog->RunFenced(table, &call)).and_then(Decode<GravesPurged>);
+    const consistent::Call call = CallOnRange(range, PurgeDeleteMarkers{outbox_.self, position, slowest_clock});
+    const Result<DeleteMarkersPurged> page =
+        (co_await context_->catalog->RunFenced(table, &call)).and_then(Decode<DeleteMarkersPurged>);
     if (!page) co_return Fail(page.error());
     has_early |= page->has_early;
     position = page->position;
@@ -168,7 +168,7 @@ Async<Status> PartitionReplica::PurgeOldGraves(TablePtr table) {
     purged_ = std::max(purged_, position);
   }
   proved_earlier_ = proved_;
-  purge_at_ = shard->Now() + shard->config->graves_kept_for * (has_early ? kPeriodsForEarlyGraves : 1);
+  purge_at_ = shard->Now() + shard->config->delete_markers_kept_for * (has_early ? kPeriodsForEarlyDeleteMarkers : 1);
   co_return Status{};
 }
 

@@ -1,5 +1,5 @@
 // The work of a leader for one partition of a global table: has the partition adopt the list of replicas, runs a sender
-// for each other replica, purges graves, and reports a stale partition to the catalog.
+// for each other replica, purges delete markers, and reports a stale partition to the catalog.
 #pragma once
 
 #include <map>
@@ -29,7 +29,7 @@ class PartitionReplica {
   // False: the table lacks a replica that the record has.
   bool StartSenders(const Table& table, const ReplicaRecord& record, bool is_new_term);
   void OnRecord(const ReplicaRecord& record);
-  Async<Status> PurgeOldGraves(TablePtr table);
+  Async<Status> PurgeOldDeleteMarkers(TablePtr table);
 
   GlobalContext* context_;
   Outbox outbox_;
@@ -37,8 +37,9 @@ class PartitionReplica {
   Revision adopted_ = 0;
   bool is_stale_ = false;
 
-  // Positions in the outbox. A grave is purged one period after all have proved it, when their echoes have arrived.
-  uint64_t proved_ = 0, proved_earlier_ = 0, last_grave_ = 0, purged_ = 0;
+  // Positions in the outbox. A delete marker is purged one period after all have proved it, when their echoes have
+  // arrived.
+  uint64_t proved_ = 0, proved_earlier_ = 0, last_delete_marker_ = 0, purged_ = 0;
   TimePoint purge_at_{};
   LeaderJob job_;
 };

@@ -98,7 +98,7 @@ Async<Result<Definition>> ReplicaChanges::Add(TablePtr table, NewReplica replica
   if (!invite.table.replication) {
     const ReplicaId self = shard->env.random->Secret() | 1;
     const ListedReplica first{self, shard->sites().name, table->definition.next_rank(), ReplicaPhase::kActive};
-    invite.table.replication = {self, {{first}, {}, ShapeOf(table->schema())}};
+    invite.table.replication = {self, {{first}, {}, SharedSchemaOf(table->schema())}};
   }
   Result<ListedReplica> created = co_await context_->Ask(replica.site, invite, answered_by);
   if (!created) co_return FailedTo("add the replica", created.error());
@@ -108,7 +108,8 @@ Async<Result<Definition>> ReplicaChanges::Add(TablePtr table, NewReplica replica
   GlobalContext::Change list = [&first = *invite.table.replication, &created, table](Definition* definition) -> Status {
     if (!definition->replication) {
       // The new replica is a copy of the definition as it was.
-      if (!HasShape(definition->schema, first.shared.shape) || definition->settings != table->definition.settings ||
+      if (!HasSharedSchema(definition->schema, first.shared.shared_schema) ||
+          definition->settings != table->definition.settings ||
           definition->highest_rank != table->definition.highest_rank)
         return InUse("The table has changed meanwhile: repeat the request in a minute");
       definition->replication = first;
@@ -154,14 +155,15 @@ Async<Result<Definition>> ReplicaChanges::Remove(TablePtr table, std::string sit
 
 Async<Result<Definition>> ReplicaChanges::Replace(TablePtr table, Definition next, TimePoint deadline) {
   const Replication& own = *table->definition.replication;
-  const bool reshapes = !HasShape(next.schema, ShapeOf(table->schema()));
-  if (reshapes) {
+  const bool changes_shared_schema = !HasSharedSchema(next.schema, SharedSchemaOf(table->schema()));
+  if (changes_shared_schema) {
     if (Status active = CheckIsActive(table->definition); !active) co_return Fail(std::move(active.error()));
-    if (!HasShape(table->schema(), own.shared.shape)) co_return InUse("An index of another site is being added here");
-    next.replication->shared.shape = ShapeAfter(own.shared.shape, next.schema);
+    if (!HasSharedSchema(table->schema(), own.shared.shared_schema))
+      co_return InUse("An index of another site is being added here");
+    next.replication->shared.shared_schema = SharedSchemaAfter(own.shared.shared_schema, next.schema);
   }
   const ListedReplica& oldest = own.shared.replicas.front();
-  if (!reshapes || oldest.id == own.self) {
+  if (!changes_shared_schema || oldest.id == own.self) {
     Result<Definition> stored = co_await context_->tables->Replace(table, std::move(next), deadline);
     context_->RefreshSoon();
     co_return stored;
@@ -171,7 +173,7 @@ Async<Result<Definition>> ReplicaChanges::Replace(TablePtr table, Definition nex
   const Result<Shared> heard = co_await context_->Ask(oldest.site, propose, context_->calls->ShortlyBefore(deadline));
   const Status valid = heard.and_then([&next](const Shared& shared) { return CheckShared(shared, next.schema.key); });
   if (!valid) co_return FailedTo("change the indexes or the TTL without the oldest replica", valid.error());
-  const bool is_agreed = Encode(heard->shape) == Encode(propose.shared.shape);
+  const bool is_agreed = Encode(heard->shared_schema) == Encode(propose.shared.shared_schema);
   GlobalContext::Change follow = [&](Definition* definition) {
     MergeShared(*heard, &*definition->replication);
     if (!is_agreed) return Status();

@@ -1,5 +1,5 @@
-// Keeps the definitions of the global tables, at the catalog's leader: exchanges lists and shapes with the other sites,
-// removes the replicas that are gone, and ends the seeding or the departure of this site's replicas.
+// Keeps the definitions of the global tables, at the catalog's leader: exchanges lists and shared schemas with the
+// other sites, removes the replicas that are gone, and ends the seeding or the departure of this site's replicas.
 #pragma once
 
 #include "node/service/global/global_context.h"

@@ -22,11 +22,12 @@ tl::unexpected<Error> UnknownReplica() { return Fail(Errc::kUnavailable, "it doe
 
 // The page may have more bytes at this site, because its objects have other versions.
 Range RangeOfPage(const Table& table, const SendBatch& send) {
-  constexpr size_t kBytesOfAnObject = 128;
+  constexpr size_t kObjectBytes = 128;
   const PageHash& page = *send.batch.page;
-  Range range = RangeOfWalk(table.layout, table.schema(), send.partition, send.batch.continues.value_or(Mark()));
+  Range range = RangeOfBackfill(table.layout, table.schema(), send.partition,
+                                send.batch.continues.value_or(ReplicationProgress()));
   if (page.through) range.KeepThrough(*page.through);
-  range.bytes_max = std::min(2 * std::min(page.bytes, consistent::kPageBytesMax) + Batch::kKeysMax * kBytesOfAnObject,
+  range.bytes_max = std::min(2 * std::min(page.bytes, consistent::kPageBytesMax) + Batch::kKeysMax * kObjectBytes,
                              consistent::kPageBytesMax);
   return range;
 }
@@ -76,7 +77,7 @@ Async<Result<Arrived>> ReplicaServer::Answer(std::string site, SendBatch send) {
   if (!turn) co_return Fail(turn.error());
   const Result<TablePtr> table = co_await TableOf(route);
   if (!table) co_return Fail(table.error());
-  if (send.batch.mark.list != (*table)->schema().replica->list) context_->RefreshSoon();
+  if (send.batch.progress.list != (*table)->schema().replica->list) context_->RefreshSoon();
   if (!IsAt((*table)->definition.replication->shared, route.from, site)) co_return UnknownReplica();
 
   const Bytes items = (*table)->layout.Bucket((*table)->schema(), nullptr);
@@ -132,8 +133,8 @@ Async<Result<Shared>> ReplicaServer::Answer(std::string site, Tell tell) {
   GlobalContext::Change merge = [&tell, &merged](Definition* definition) -> Status {
     Replication& own = *definition->replication;
     if (HasRemoved(own.shared, tell.route.from)) return UnknownReplica();
-    if (tell.kind == Tell::Kind::kPropose && tell.shared.shape.number <= own.shared.shape.number)
-      tell.shared.shape = {};
+    if (tell.kind == Tell::Kind::kPropose && tell.shared.shared_schema.number <= own.shared.shared_schema.number)
+      tell.shared.shared_schema = {};
     MergeShared(tell.shared, &own);
     merged = own.shared;
     if (HasRemoved(merged, own.self))

@@ -39,7 +39,7 @@ struct Greeted {
   static auto Fields(auto& self) { return std::tie(self.finding, self.phase, self.knows_that_caller_leaves); }
 };
 
-// Asks for each replica whether it exists, and has the caller's list and shape.
+// Asks for each replica whether it exists, and has the caller's list and shared schema.
 struct Greet {
   static constexpr SiteVerb kVerb = SiteVerb::kGreet;
   using Reply = Bounded<Greeted, 4 * CatalogHead::kGlobalTablesMax>;
@@ -59,8 +59,8 @@ struct Greet {
 struct Tell {
   static constexpr SiteVerb kVerb = SiteVerb::kTell;
   using Reply = Shared;
-  // kPropose merges only a shape that has the next number. kCheck merges nothing, and fails unless the receiver's site
-  // admits a replica at `site`.
+  // kPropose merges only a shared schema that has the next number. kCheck merges nothing, and fails unless the
+  // receiver's site admits a replica at `site`.
   enum class Kind : uint8_t { kMerge, kPropose, kCheck };
 
   Route route;

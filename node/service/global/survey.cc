@@ -42,13 +42,16 @@ void AddPartition(const ReplicaProgress& part, ReplicaProgress* sum) {
 ReplicaProgress::Toward ProgressToward(const ReplicaTerms& terms, const ReplicaRecord& record, ReplicaId id,
                                        const BatchSender* sender, TimePoint now) {
   const ReplicaRecord::Other* const other = record.Find(id);
-  std::optional<Mark> mark = other == nullptr ? std::nullopt : sender != nullptr ? sender->answered() : other->cursor;
-  if (mark && !record.Knows(mark->witness)) mark.reset();
-  const bool has_all = OwnWritesIn(mark) >= record.last_own || (record.last_own == 0 && !terms.sources.empty());
+  std::optional<ReplicationProgress> progress = other == nullptr    ? std::nullopt
+                                                : sender != nullptr ? sender->answered()
+                                                                    : other->cursor;
+  if (progress && !record.Knows(progress->history_point)) progress.reset();
+  const bool has_all = OwnWritesIn(progress) >= record.last_own || (record.last_own == 0 && !terms.sources.empty());
   const TimePoint through = has_all ? now : sender != nullptr ? sender->through() : kSinceEver;
   // Zero means that nothing is left.
-  return {id, std::max<uint64_t>(has_all ? 0 : 1, AgeOf(through, now)), !mark || !mark->walk.empty() ? 1u : 0u,
-          mark && mark->proved >= record.last_own && sender != nullptr && sender->is_confirmed(),
+  return {id, std::max<uint64_t>(has_all ? 0 : 1, AgeOf(through, now)),
+          !progress || !progress->backfill.empty() ? 1u : 0u,
+          progress && progress->complete_through >= record.last_own && sender != nullptr && sender->is_confirmed(),
           sender != nullptr ? sender->error() : ""};
 }
 

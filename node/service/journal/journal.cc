@@ -77,7 +77,7 @@ Async<Result<std::vector<Bytes>>> Journal::ReadChunks(PartitionId partition, Jou
   if (at->time == 0 || at->time >= through) co_return chunks;
   auto stored =
       co_await shard_->env.storage->ScanNames({ChunkKey(partition, at->time + 1), ChunkKey(partition, through + 1),
-                                               /*backward=*/false, kChunksOfAPage, kBytesOfAPage});
+                                               /*backward=*/false, kChunksPerPage, kPageBytes});
   if (!stored && stored.error().code != Errc::kCorrupt) co_return Fail(std::move(stored.error()));
   for (size_t i = 0; stored && i < stored->size(); ++i) {
     const Result<JournalChunk> chunk = DecodeChunk((*stored)[i].value);

@@ -22,7 +22,7 @@ namespace dynamo {
 class Journal {
  public:
   static constexpr Duration kCloseAfterMax = std::chrono::seconds(5);
-  static constexpr size_t kChunksOfAPage = 1024, kBytesOfAPage = 512u << 10;
+  static constexpr size_t kChunksPerPage = 1024, kPageBytes = 512u << 10;
 
   // `shard` outlives it.
   explicit Journal(ShardContext* shard);

@@ -13,7 +13,7 @@
 namespace dynamo {
 namespace {
 
-constexpr uint8_t kJournalLifeFormat = 1;
+constexpr uint8_t kJournalEpochFormat = 1;
 constexpr uint64_t kOtherLife = UINT64_MAX;
 
 Async<Result<WriteOps>> ChunksOfTails(ShardEnv env, uint64_t last_boot, uint64_t life) {
@@ -51,13 +51,13 @@ Async<Result<std::map<PartitionId, JournalState>>> LoadJournalStates(Storage* st
 }
 
 Async<Result<uint64_t>> RecoverJournals(ShardEnv env, uint64_t boot) {
-  const auto stored = co_await env.storage->Get(ColumnFamily::kMeta, kJournalLifeKey);
+  const auto stored = co_await env.storage->Get(ColumnFamily::kMeta, kJournalEpochKey);
   if (!stored) co_return Fail(stored.error());
   const auto last_loss = co_await env.storage->Get(ColumnFamily::kMeta, kLastLossKey);
   if (!last_loss) co_return Fail(last_loss.error());
   const Bytes mark = stored->value_or(Bytes());
   ByteReader in(mark);
-  const bool is_last = in.U8() == kJournalLifeFormat && in.U64() + 1 == boot;
+  const bool is_last = in.U8() == kJournalEpochFormat && in.U64() + 1 == boot;
   uint64_t life = in.U64();
 
   Result<WriteOps> ops = Fail(Errc::kCorrupt, is_last ? "tables were dropped" : "the last start kept no journals");
@@ -68,7 +68,7 @@ Async<Result<uint64_t>> RecoverJournals(ShardEnv env, uint64_t boot) {
     life = boot;
     ops = WriteOps();
   }
-  ops->push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, kJournalLifeKey, Bytes(1, kJournalLifeFormat)});
+  ops->push_back({WriteOp::Kind::kPut, ColumnFamily::kMeta, kJournalEpochKey, Bytes(1, kJournalEpochFormat)});
   for (const uint64_t number : {boot, life}) ByteWriter(&ops->back().value).U64(number);
   co_return (co_await WriteAndSync(env.storage, *std::move(ops))).map([life] { return life; });
 }

@@ -10,7 +10,7 @@
 namespace dynamo {
 
 // In ColumnFamily::kMeta: the last start that kept journals, and their life.
-inline constexpr char kJournalLifeKey[] = "journals";
+inline constexpr char kJournalEpochKey[] = "journals";
 
 // Moves the tails of the last start into chunks (rule J2). A new life begins instead, in which no journal or cursor of
 // the old one counts, if the last start kept no journals, if this one has dropped tables, or if a tail is damaged

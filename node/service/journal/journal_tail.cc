@@ -65,12 +65,12 @@ WriteOp JournalTail::CloseOp(const ShardContext& shard) const {
 }
 
 Async<Status> ReadJournalTails(Storage* storage, uint64_t boot, std::function<void(const JournalNote&)> found) {
-  constexpr size_t kSlotsOfAPage = 4096, kBytesOfAPage = 1u << 20;
+  constexpr size_t kSlotsPerPage = 4096, kPageBytes = 1u << 20;
   const Bytes prefix = JournalPrefix(JournalRecord::kTail);
   std::map<ShardIndex, uint64_t> closed;
   for (Bytes begin = prefix;;) {
     const auto page =
-        co_await storage->Scan(ColumnFamily::kNames, begin, EndOfPrefix(prefix), kSlotsOfAPage, kBytesOfAPage);
+        co_await storage->Scan(ColumnFamily::kNames, begin, EndOfPrefix(prefix), kSlotsPerPage, kPageBytes);
     if (!page) co_return Fail(page.error());
     for (const auto& [key, value] : *page) {
       const ShardIndex shard = NumberInJournalKey(key);
@@ -81,7 +81,7 @@ Async<Status> ReadJournalTails(Storage* storage, uint64_t boot, std::function<vo
         co_return Fail(Errc::kCorrupt, "the tail of a journal is malformed");
       }
     }
-    if (!IsFull(*page, kSlotsOfAPage, kBytesOfAPage)) co_return Status{};
+    if (!IsFull(*page, kSlotsPerPage, kPageBytes)) co_return Status{};
     begin = page->back().key + '\0';
   }
 }

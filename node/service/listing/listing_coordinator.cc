@@ -121,7 +121,7 @@ Async<Result<NamePage>> ListingCoordinator::List(ListRequest request, TimePoint 
   const ObjectKey type{request.type, {}, {}};
   co_await shard_->FetchTopologyIfTypeUnknown(type);
   if (!shard_->HasType(request.type)) co_return Fail(shard_->WhyNoType(request.type));
-  const Result<ValueRoom::Share> room = co_await shard_->memory.answers.Await(kMemoryOfAPageBytes, deadline);
+  const Result<MemoryQuota::Share> room = co_await shard_->memory.answers.Await(kMemoryOfAPageBytes, deadline);
   if (!room) co_return Fail(Errc::kOverloaded, "overload: too many listings at once; try again later");
   const bool buckets = request.bucket.empty();
   peer::NamesGet get;

@@ -6,7 +6,7 @@
 
 #include "node/core/listing/coverage_plan.h"
 #include "node/env/handler/listing_handler.h"
-#include "node/service/base/value_room.h"
+#include "node/service/base/memory_quota.h"
 #include "node/service/listing/names_server.h"
 
 namespace dynamo {

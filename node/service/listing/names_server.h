@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "node/core/listing/names_page.h"
+#include "node/service/base/memory_quota.h"
 #include "node/service/base/typed_call.h"
-#include "node/service/base/value_room.h"
 #include "node/service/replica/replica_calls.h"
 
 namespace dynamo {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "common/base/bytes.h"
+#include "node/env/sst_files_dropped.h"
 #include "node/env/synced_write.h"
-#include "node/env/tables_dropped.h"
 #include "node/service/membership/membership_volume.h"
 
 namespace dynamo {
@@ -92,7 +92,7 @@ struct LossNotes {
 Async<Result<LossNotes>> LoadLossNotes(ShardEnv env) {
   const auto rolled_back = co_await env.storage->Get(ColumnFamily::kMeta, kRolledBackKey);
   if (!rolled_back) co_return Fail(rolled_back.error());
-  const auto dropped = co_await env.storage->Get(ColumnFamily::kMeta, kTablesDroppedKey);
+  const auto dropped = co_await env.storage->Get(ColumnFamily::kMeta, kSstFilesDroppedKey);
   if (!dropped) co_return Fail(dropped.error());
   const auto accepted = co_await env.storage->Get(ColumnFamily::kMeta, kAcceptsLossKey);
   if (!accepted) co_return Fail(accepted.error());
@@ -153,7 +153,7 @@ Async<Result<StoredIdentity>> LoadIdentity(ShardEnv env) {
   ops.push_back(PutMeta(kIdentityKey, Encode(*identity)));
   ops.push_back(PutMeta(kVolumeHistoryKey, identity->history.Encode()));
   ops.push_back(PutMeta(kNamesKey, Encode(*names)));
-  ops.push_back(DeleteMeta(kTablesDroppedKey));
+  ops.push_back(DeleteMeta(kSstFilesDroppedKey));
   ops.push_back(DeleteMeta(kAcceptsLossKey));
   if (!identity->rolled_back) ops.push_back(DeleteMeta(kRolledBackKey));
   if (losses->tables_dropped || losses->accepted) ops.push_back(PutMeta(kLastLossKey, std::to_string(boot)));

@@ -120,7 +120,7 @@ void GetOperation::AskSelf() {
 
 Async<> GetOperation::ReadSelf(std::shared_ptr<GetOperation> op) {
   // The requests that have no room for a large object yet share one read of it.
-  if (op->plan_.limits.also_own && op->plan_.limits.bytes_max <= ValueRoom::kSmallBytes) {
+  if (op->plan_.limits.also_own && op->plan_.limits.bytes_max <= MemoryQuota::kSmallBytes) {
     const std::optional<ObjectSummary> own = co_await op->shard_->replica.ReadHeader(op->plan_.key);
     if (op->IsAbandoned() || (own && op->WithholdsOwn(own->bytes))) co_return;
     if (MergesByContent(*op->shard_, op->plan_.key->key)) {

@@ -48,7 +48,7 @@ class Mutation {
   // Follows Apply if the version `needs_whole_value`, and replaces the patch by the whole value.
   virtual Async<Status> ReadWholeValue(NewVersion* /*version*/) { co_return Status{}; }
 
-  ValueRoom::Share room;  // For the key's value, until all replicas have answered.
+  MemoryQuota::Share room;  // For the key's value, until all replicas have answered.
 
  protected:
   // Call it in Apply before a value is copied. NeedsRoom.

@@ -36,7 +36,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   };
   // Resumes when the fate of the write is known, or when the deadline has passed.
   // Waits for the room that the mutation needs, with `wait` if that is given.
-  using WaitForRoom = std::function<Async<Result<ValueRoom::Share>>(size_t bytes)>;
+  using WaitForRoom = std::function<Async<Result<MemoryQuota::Share>>(size_t bytes)>;
   static Async<Outcome> Execute(LocalShard* shard, WriteTask task, WaitForRoom wait = nullptr);
 
  private:

@@ -271,7 +271,7 @@ Async<Result<CaughtUp>> CatchUpIfLarge(LocalShard* shard, KeyPtr key, BucketProp
   if (shard->Now() >= deadline) {
     co_return Fail(TimeoutBeforeWrite("this node could not catch up with the key's replicas"));
   }
-  Result<ValueRoom::Share> room = co_await shard->memory.fetches.Await(kDecodedFieldsFactor * own->bytes, deadline);
+  Result<MemoryQuota::Share> room = co_await shard->memory.fetches.Await(kDecodedFieldsFactor * own->bytes, deadline);
   if (!room) co_return Fail(room.error());
   ReapGeneration reap_generation = 0;
   // The key may have grown since this node had it.
@@ -334,7 +334,7 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
 }
 
 Async<Result<ReadState>> ReadWithin(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                    TimePoint deadline, ReadLimits limits, size_t factor, ValueRoom::Share /*held*/) {
+                                    TimePoint deadline, ReadLimits limits, size_t factor, MemoryQuota::Share /*held*/) {
   Result<ReadState> state = co_await ReadReplicas(shard, std::move(key), properties, options, deadline, limits);
   const size_t bytes = state && !state->large_at ? state->withheld_bytes : 0;
   if (bytes == 0) co_return state;
@@ -345,7 +345,7 @@ Async<Result<ReadState>> ReadWithin(LocalShard* shard, KeyPtr key, BucketPropert
 }
 
 Async<Result<ReadState>> ReadInRoom(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                    TimePoint deadline, ValueRoom::Share* share) {
+                                    TimePoint deadline, MemoryQuota::Share* share) {
   const size_t factor = MergesByContent(properties) ? kDecodedFieldsFactor : 1;
   *share = shard->memory.values.TakeGuess();
   return WithRoom(&shard->memory.values, share, deadline, [=, key = std::move(key), is_guess = true]() mutable {

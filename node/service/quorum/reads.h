@@ -30,11 +30,11 @@ Async<Result<ReadState>> ReadReplicas(LocalShard* shard, KeyPtr key, BucketPrope
 // The same, for WithRoom. NeedsRoom, with `factor` times its size: the value exceeds `limits`. kTooLarge: it exceeds
 // the limit in `options`. `held`: ends with the read.
 Async<Result<ReadState>> ReadWithin(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                    TimePoint deadline, ReadLimits limits, size_t factor, ValueRoom::Share held = {});
+                                    TimePoint deadline, ReadLimits limits, size_t factor, MemoryQuota::Share held = {});
 // The same once the shard has room for the value, which `share` then holds. It outlives the call. kOverloaded: there
 // was no room in time.
 Async<Result<ReadState>> ReadInRoom(LocalShard* shard, KeyPtr key, BucketProperties properties, ReadOptions options,
-                                    TimePoint deadline, ValueRoom::Share* share);
+                                    TimePoint deadline, MemoryQuota::Share* share);
 
 // Whether this node has all that R replicas have. False: perhaps not; ReadReplicas finds out.
 Async<bool> IsCurrent(LocalShard* shard, KeyPtr key, BucketProperties properties, TimePoint deadline);

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kDiscardedPrefix = "discarded/";
 constexpr size_t kDiscardPageItems = 1024, kDiscardPageBytes = 256u << 10;
-constexpr uint64_t kBytesOfADiscardedPage = 64u << 10;  // What it counts for the pace of background work.
+constexpr uint64_t kDiscardedPageBytes = 64u << 10;  // What it counts for the pace of background work.
 constexpr Duration kMergeAwaited{30'000'000};
 
 Bytes NoteOfDiscarded(const Hash128& position) { return Bytes(kDiscardedPrefix) + ToBytes(position); }
@@ -99,7 +99,7 @@ Async<Result<Duration>> DiscardedRecords::DeleteNextPage() {
   // The next start drops the damaged table, and finds the note.
   if (!deleted && deleted.error().code == Errc::kCorrupt) left_.erase(last_);
   if (guard) guard->Release();
-  co_await shard_->background_admission.Spend(kBytesOfADiscardedPage);
+  co_await shard_->background_admission.Spend(kDiscardedPageBytes);
   co_return deleted.map([] { return Job::kNoPause; });
 }
 

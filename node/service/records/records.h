@@ -3,8 +3,8 @@
 // of the head, so that one scan reads a consistent state while others write.
 //
 // Keys of `elements`: the value's position and a zero byte for the head; the position, a one byte and the name for an
-// element. Records without a head may be incomplete (env/tables_dropped.h): they count only if they match the head in
-// `objects`.
+// element. Records without a head may be incomplete (env/sst_files_dropped.h): they count only if they match the head
+// in `objects`.
 #pragma once
 
 #include <vector>

@@ -8,7 +8,7 @@
 namespace dynamo {
 namespace {
 
-constexpr int kTidiesOfADay = 144;
+constexpr int kTidiesPerDay = 144;
 constexpr Duration kCatalogAwaitedFor = std::chrono::minutes(10);
 
 BackupProgressPtr JobInLog(const peer::LogState& state, std::string base) {
@@ -32,7 +32,7 @@ void LogBases::OnRound() {
   const Duration day = shard_->config->log_day;
   if (NeedsBase(record_->last_seen(), TimeOfCuts(*shard_), day)) job_.Wake();
   if (std::exchange(tidies_, true)) return;
-  shard_->env.scope->Spawn(table::KeepDeletingOld(node_->tables->calls()->shard(), day, day / kTidiesOfADay,
+  shard_->env.scope->Spawn(table::KeepDeletingOld(node_->tables->calls()->shard(), day, day / kTidiesPerDay,
                                                   "table_log_retention_waits", [this] { return Tidy(); }));
 }
 
@@ -70,8 +70,8 @@ Async<Status> LogBases::MakeBase(peer::LogState state) {
   base.set_cut(manifest.cut().stamp());
   base.set_closed(base.cut());
   base.set_time_us(manifest.cut().time_us());
-  for (const peer::BackedUpTree& tree : manifest.trees()) {
-    for (const peer::BackupPack& pack : tree.packs()) base.set_bytes(base.bytes() + pack.bytes_used());
+  for (const peer::BackedUpPart& part : manifest.parts()) {
+    for (const peer::BackupPack& pack : part.packs()) base.set_bytes(base.bytes() + pack.bytes_used());
   }
   co_return co_await AddBase(std::move(base));
 }
@@ -160,7 +160,7 @@ Async<Status> LogBases::DeleteBases(BackupStoragePtr storage, peer::LogState sta
 }
 
 Async<Result<uint64_t>> LogBases::DeleteRounds(BackupStoragePtr storage, peer::LogState state) {
-  uint64_t first_left = state.bases().rbegin()->first_round() / kRoundsOfAFolder;
+  uint64_t first_left = state.bases().rbegin()->first_round() / kRoundsPerFolder;
   for (uint64_t folder = first_left; folder-- > state.first_folder();) {
     if (IsFolderNeeded(state, folder)) {
       first_left = folder;

@@ -174,7 +174,7 @@ Async<Status> LogRounds::RunRound(peer::LogState state) {
   }
   const uint64_t backlog = seals.backlog_bytes;
   const Status stored =
-      seals.round.pieces().empty() ? copied : co_await StoreRound(*storage, std::move(state), std::move(seals));
+      seals.round.segments().empty() ? copied : co_await StoreRound(*storage, std::move(state), std::move(seals));
   if (stored) co_return copied;
   static_cast<void>(co_await record_->Update([id, backlog](peer::LogState* now) {
     if (now->reader() != id || now->backlog_bytes() == backlog) return false;

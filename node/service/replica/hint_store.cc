@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kHintPositionBytes = 16;
 constexpr size_t kSuffixBytes = 24;  // Owner and digest.
 constexpr size_t kLoadItems = 1024;
-constexpr size_t kPageBytes = 4u << 20;
+constexpr size_t kHintPageBytes = 4u << 20;
 
 // The position comes first, without a length, so that entries are in ring order. The length of the rest keeps the
 // prefix of one key from matching the entries of another.
@@ -60,7 +60,7 @@ Result<Hint> ParseHintEntry(KeyValue entry) {
 
 Async<Status> HintStore::Load() {
   Uncount();
-  const auto any = co_await shard_->env.storage->Scan(ColumnFamily::kHints, {}, {}, 1, kPageBytes);
+  const auto any = co_await shard_->env.storage->Scan(ColumnFamily::kHints, {}, {}, 1, kHintPageBytes);
   if (!any && any.error().code != Errc::kCorrupt) co_return Fail(any.error());
   const bool none = any && any->empty();
   for (PartitionId partition = 0; partition < shard_->topology().partitions; ++partition) {
@@ -78,7 +78,7 @@ Async<Status> HintStore::Load() {
 Async<Status> HintStore::LoadPartition(PartitionId partition) {
   Bytes after;
   do {
-    auto page = co_await ReadPage(partition, after, kLoadItems, kPageBytes);
+    auto page = co_await ReadPage(partition, after, kLoadItems, kHintPageBytes);
     if (!page) co_return Fail(std::move(page.error()));
     if (page->unreadable > 0 && damaged_.insert(partition).second) {
       shard_->env.log.Error("hints_not_readable partition={}", partition);
@@ -96,9 +96,9 @@ Async<Result<std::vector<Hint>>> HintStore::ReadAll(Bytes storage_key) {
   Bytes begin = EntryPrefix(storage_key);
   const Bytes end = EndOfPrefix(begin);
   for (bool more = Has(PositionOfStorageKey(storage_key)); more;) {
-    auto found = co_await shard_->env.storage->Scan(ColumnFamily::kHints, begin, end, kLoadItems, kPageBytes);
+    auto found = co_await shard_->env.storage->Scan(ColumnFamily::kHints, begin, end, kLoadItems, kHintPageBytes);
     if (!found) co_return Fail(std::move(found.error()));
-    more = IsFull(*found, kLoadItems, kPageBytes);
+    more = IsFull(*found, kLoadItems, kHintPageBytes);
     if (more) begin = found->back().key + '\0';
     for (KeyValue& entry : *found) {
       Result<Hint> hint = ParseHintEntry(std::move(entry));

@@ -42,7 +42,7 @@ Async<Result<Bytes>> Replica::ReadInTurn(KeyPtr key, bool digest_only, std::func
   if (!ReadsHints(*key) || !MayBePatched(key->key)) {
     Result<Bytes> stored = co_await ReadForDigest(key);
     if (digest_only || !stored || !IsHeadOfRecords(*stored)) co_return stored;
-    if (!IsPatchableHead(*stored) || DigestStateOf(*stored).bytes <= ValueRoom::kSmallBytes)
+    if (!IsPatchableHead(*stored) || DigestStateOf(*stored).bytes <= MemoryQuota::kSmallBytes)
       co_return co_await Read(key);
   }
   const Result<KeyLocks::Guard> turn = co_await whole_reads_.Acquire(key->position);
@@ -136,8 +136,8 @@ std::optional<ObjectSummary> Replica::CachedHeader(const PlacedKey& key) const {
 // ---- Writes from other nodes
 
 Async<Status> Replica::Merge(KeyPtr key, Bytes object, ReapGeneration reap_generation, bool sync) {
-  Result<Headroom::Promise> decoded;
-  if (object.size() > ValueRoom::kUncountedBytes &&
+  Result<Headroom::Reservation> decoded;
+  if (object.size() > MemoryQuota::kUncountedBytes &&
       (MergeMethodOf(object) == MergeMethod::kByContent || BecomesPatchableHead(object))) {
     constexpr size_t kMemoryOfAByteOfFields = 16;
     decoded =

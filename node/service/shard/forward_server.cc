@@ -34,7 +34,7 @@ SharedBytes EncodeLate(WallMicros now) {
 // Two messages in a row are parsed as one. A large response is not worth the copy.
 SharedBytes WithPhases(SharedBytes response, const PhaseTimes& times) {
   std::optional<peer::Phases> phases = PhasesOf(times);
-  if (!phases || response->size() > ValueRoom::kSmallBytes) return response;
+  if (!phases || response->size() > MemoryQuota::kSmallBytes) return response;
   peer::Response rest;
   *rest.mutable_phases() = *std::move(phases);
   return std::make_shared<const Bytes>(*response + rest.SerializeAsString());

@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kComparedKeysAtOnce = 2048, kComparedBytesAtOnce = 512u << 10;
 // For a message, with the values that its receivers read.
-constexpr size_t kOfferedBytesAtOnce = 16u << 20, kWeightOfAName = 32;
+constexpr size_t kOfferedBytesAtOnce = 16u << 20, kNameWeight = 32;
 constexpr int kAttemptsForRefused = 2;
 
 // Takes the keys that it has read from the front of `keys`. A damaged object comes as an empty value.
@@ -205,7 +205,7 @@ Async<Status> SiteComparison::Take(KeyValue stored, bool is_missing, SiteProof s
   offered->set_digest(*fingerprint);
   if (IsHeadOfRecords(stored.value)) offered->set_head(stored.value);
   offered_.push_back(key);
-  offer_bytes_ += kWeightOfAName * key->storage_key.size() + stored.value.size();
+  offer_bytes_ += kNameWeight * key->storage_key.size() + stored.value.size();
   if (offered_.size() < kComparedKeysAtOnce && offer_bytes_ < kOfferedBytesAtOnce) co_return Status{};
   co_return co_await SendOffer();
 }

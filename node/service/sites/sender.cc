@@ -13,7 +13,7 @@ constexpr size_t kSentAloneBytesMin = 4u << 20;
 
 constexpr Duration kBatchWait = std::chrono::milliseconds(5), kSendAgainAfter = std::chrono::milliseconds(250);
 constexpr size_t kSiteBatchBytes = 1u << 20, kWindowBytes = 4u << 20, kBytesOfAnEntry = 512;
-constexpr uint8_t kRefusalsOfAPatchMax = 3, kRefusalsMax = kRefusalsOfAPatchMax + 3;
+constexpr uint8_t kRefusalsPerPatchMax = 3, kRefusalsMax = kRefusalsPerPatchMax + 3;
 
 // False: the whole state has to go instead.
 bool AddDeltas(const std::list<SiteQueue::Delta>& deltas, peer::SiteObject* object) {
@@ -176,7 +176,7 @@ Async<Result<peer::SiteObject>> SiteSender::ObjectOf(SiteQueue::Entry* entry) {
   Result<peer::SiteObject> object = co_await ReadForSite(shard_, key, site_);
   if (!object) co_return object;
   if (object->parts().empty()) co_return Fail(Errc::kNotFound, "the key was reaped or lost");
-  if (const Bytes& state = object->parts(0); state.size() > ValueRoom::kSmallBytes || BecomesPatchableHead(state))
+  if (const Bytes& state = object->parts(0); state.size() > MemoryQuota::kSmallBytes || BecomesPatchableHead(state))
     queue_.OnLargeState(*entry, DecodeValueHeader(state).value_or(ObjectHeader()).vclock);
   co_return object;
 }
@@ -238,7 +238,7 @@ void SiteSender::OnRefused(SiteQueue::Entry entry, bool owners_down) {
     return queue_.Finish(entry);
   }
   // A patch gets further tries, because each round of reaping refuses whatever it meets on the way.
-  if (entry.refusals > kRefusalsOfAPatchMax && !owners_down && !entry.deltas.empty() &&
+  if (entry.refusals > kRefusalsPerPatchMax && !owners_down && !entry.deltas.empty() &&
       MergeMethodOf(*entry.deltas.front().message) == MergeMethod::kAsPatch)
     entry.deltas.clear();
   queue_.PutBack(std::move(entry));

@@ -34,14 +34,14 @@ void SharedTrees::OnObjectWritten(const PlacedKey& key) {
 }
 
 void SharedTrees::MakeRoom() {
-  constexpr size_t kTreesMin = 16, kBytesOfAType = kTreeLeaves * sizeof(uint64_t);
+  constexpr size_t kTreesMin = 16, kTypeBytes = kTreeLeaves * sizeof(uint64_t);
   size_t bytes = 0;
-  for (const auto& [partition, tree] : trees_) bytes += tree->types.size() * kBytesOfAType;
+  for (const auto& [partition, tree] : trees_) bytes += tree->types.size() * kTypeBytes;
   while (trees_.size() > kTreesMin && bytes > shard_->config->site_queue_bytes_max / shard_->env.link->count()) {
     const auto oldest = std::ranges::min_element(
         trees_, {}, [](const auto& each) { return std::pair(each.second.use_count(), each.second->used); });
     if (oldest->second.use_count() > 1) break;
-    bytes -= oldest->second->types.size() * kBytesOfAType;
+    bytes -= oldest->second->types.size() * kTypeBytes;
     trees_.erase(oldest);
   }
 }
@@ -71,7 +71,7 @@ Async<SharedLeaves> SharedTrees::Leaves(SharedRange range, bool awaited, TimePoi
 
 Async<LeafIndex> SharedTrees::HashRun(PartitionId partition, Tree* tree, LeafIndex first, LeafIndex end,
                                       Throttle* limit) {
-  constexpr size_t kObjectsOfAPage = 4096, kPagesAtOnce = 8;
+  constexpr size_t kObjectsPerPage = 4096, kPagesAtOnce = 8;
   const uint32_t partitions = shard_->topology().partitions;
   const auto set_state = [tree](LeafIndex leaf, bool hashed) {
     tree->hashed[leaf] = hashed;
@@ -85,7 +85,7 @@ Async<LeafIndex> SharedTrees::HashRun(PartitionId partition, Tree* tree, LeafInd
                  LeafKeyRange(partition, partitions, first, end - 1));
   LeafIndex current = first;
   for (size_t pages = 0; !scan.at_end(); ++pages) {
-    const auto page = co_await scan.Next(kObjectsOfAPage, shard_->config->background_page_bytes);
+    const auto page = co_await scan.Next(kObjectsPerPage, shard_->config->background_page_bytes);
     if (!page || scan.unreadable() > 0) {
       for (LeafIndex leaf = first; leaf < end; ++leaf) set_state(leaf, false);
       co_return end;

@@ -11,7 +11,7 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kSiteRequestsBytesMax = 16u << 20, kBytesOfARequest = 4096;
+constexpr size_t kSiteRequestsBytesMax = 16u << 20, kRequestBytes = 4096;
 // Several times that of the largest message that a node makes: 2,048 objects, or a megabyte of operations.
 constexpr size_t kParsingCostMax = 16u << 20;
 
@@ -118,14 +118,14 @@ void SiteServer::OnPeerRequest(PeerRequest request, Responder respond) {
         {Errc::kOverloaded, "overload: " + shard_->config->self.name + " cannot store as fast as other sites send"}));
   };
   const bool is_busy = bytes_ > kSiteRequestsBytesMax;
-  if (is_busy && request.body.size() > kBytesOfARequest) return refuse();
+  if (is_busy && request.body.size() > kRequestBytes) return refuse();
   // As parsed, and for each of three owners as an object and as a message.
   constexpr uint64_t kCopies = 6;
   const uint64_t size = DecompressedSize(request.body), memory = size > kFrameBytesMax ? 0 : kCopies * size;
   const Headroom& headroom = shard_->config->headroom;
   if (const Status fits = headroom.CheckEverFits(memory); !fits) return respond(EncodeFailure(fits.error()));
-  Headroom::Promise copies;
-  if (size > kBytesOfARequest && !headroom.Grow(&copies, Headroom::Rank::kValues, memory)) return refuse();
+  Headroom::Reservation copies;
+  if (size > kRequestBytes && !headroom.Grow(&copies, Headroom::Rank::kValues, memory)) return refuse();
   Result<Bytes> plain = Decompressed(std::exchange(request.body, {}), kFrameBytesMax);
   Result<peer::Request> parsed = plain.and_then([](const Bytes& bytes) {
     return CheckParsingCost(bytes, kParsingCostMax).and_then([&bytes] { return ParseRequest(bytes); });
@@ -133,12 +133,12 @@ void SiteServer::OnPeerRequest(PeerRequest request, Responder respond) {
   if (!parsed) return respond(EncodeFailure(parsed.error()));
   if (const Status known = CheckClusters(*site, *parsed); !known) return respond(EncodeFailure(known.error()));
   if (is_busy && !parsed->has_site_hello()) return refuse();
-  const size_t bytes = kBytesOfARequest + std::exchange(*plain, {}).size();
+  const size_t bytes = kRequestBytes + std::exchange(*plain, {}).size();
   bytes_ += bytes;
   shard_->env.scope->Spawn(Respond(*site, *std::move(parsed), bytes, std::move(copies), std::move(respond)));
 }
 
-Async<> SiteServer::Respond(std::string site, peer::Request request, size_t bytes, Headroom::Promise /*copies*/,
+Async<> SiteServer::Respond(std::string site, peer::Request request, size_t bytes, Headroom::Reservation /*copies*/,
                             Responder respond) {
   const Result<peer::Response> response = co_await Serve(std::move(site), std::move(request));
   bytes_ -= bytes;
@@ -194,8 +194,8 @@ SiteServer::Answer SiteServer::Serve(std::string site, peer::Request request) {
     case peer::Request::kSiteHello:
       return sites_->On<peer::Response>(
           0, [contacts = contacts_, site](ShardSites*) { return AsResponse(contacts->StateFor(site)); });
-    case peer::Request::kRestoreHold: {
-      const LeaseRequest lease = DecodeLeaseRequest(request.restore_hold());
+    case peer::Request::kRestoreLease: {
+      const LeaseRequest lease = DecodeLeaseRequest(request.restore_lease());
       if (!AdmitRestore(site, lease))
         return RefuseWith({Errc::kOverloaded, "overload: too many restores within an hour"});
       return sites_->On<peer::Response>(

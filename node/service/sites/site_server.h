@@ -29,7 +29,8 @@ class SiteServer : public PeerHandler {
 
   Result<std::string> SiteOf(NodeId from) const;
   Status CheckClusters(const std::string& site, const peer::Request& request) const;
-  Async<> Respond(std::string site, peer::Request request, size_t bytes, Headroom::Promise copies, Responder respond);
+  Async<> Respond(std::string site, peer::Request request, size_t bytes, Headroom::Reservation copies,
+                  Responder respond);
   Answer Serve(std::string site, peer::Request request);
   bool AdmitRestore(const std::string& site, const LeaseRequest& lease);
   Async<Result<peer::SiteLacks>> Store(std::string site, peer::SitePut put);

@@ -22,7 +22,7 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
   get.set_max_bytes(static_cast<uint32_t>(shard_->config->transfer_chunk_bytes));
   Waiting waiting{leaves.first, leaves.first};
   copied_ = Copied::kAll;
-  for (bool more = true, tables_pay = true; more;) {
+  for (bool more = true, use_bulk_load = true; more;) {
     ToProto(*shard_, range_, get.mutable_range());
     const auto key_range = RangeAskedFor(get, partitions);
     if (!key_range) co_return Fail(key_range.error());
@@ -45,7 +45,7 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
     for (const SentObject& sent : *objects) read.bytes += sent.key->storage_key.size() + sent.object.size();
 
     // A key index that is being built needs writes to become visible in their order, which a bulk load does not.
-    if (!bulk_ && tables_pay && shard_->key_index.complete(range_.partition) && IsMuch(leaves, read)) {
+    if (!bulk_ && use_bulk_load && shard_->key_index.complete(range_.partition) && IsMuch(leaves, read)) {
       Result<KeyLocks::Guard> turn = co_await turns_->Take();
       if (!turn) co_return Fail(turn.error());
       bulk_.emplace(BulkLoad(shard_), std::move(*turn), shard_->Now());
@@ -55,7 +55,7 @@ Async<Result<RangeCopy::Copied>> RangeCopy::Run(LeafRun leaves) {
     Status merged = co_await Merge(std::move(*objects));
     if (merged && bulk_ && (!more || IsFull(waiting))) {
       // Beside other writes each table enters level 0, which many small ones fill until the storage stops all writes.
-      tables_pay = waiting.bytes >= 2 * shard_->config->transfer_table_bytes;
+      use_bulk_load = waiting.bytes >= 2 * shard_->config->transfer_table_bytes;
       merged = co_await FinishBulk();
     }
     if (!merged) co_return Fail(merged.error());

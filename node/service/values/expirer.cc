@@ -9,7 +9,7 @@
 #include "node/core/table/layout.h"
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"
-#include "node/service/base/value_room.h"
+#include "node/service/base/memory_quota.h"
 
 namespace dynamo {
 namespace {
@@ -19,7 +19,7 @@ constexpr size_t kReapAtOnce = 16'384, kRoundKeysMax = 1'024, kRoundsAtOnce = 8;
 constexpr size_t kReapBytesAtOnce = 16u << 20;
 constexpr size_t kExpiryReadsAtOnce = 8;
 // Rounds hold each name several times, so a longer one counts as several keys.
-constexpr size_t kNameBytesOfAKey = 128;
+constexpr size_t kKeyNameBytes = 128;
 // Owners that hold different states for so long are not waited for.
 constexpr WallMicros kSameWithin = 300'000'000;
 // The leader removes the notes of others with their keys. After this time they look themselves.
@@ -117,7 +117,7 @@ Async<> Expirer::ExamineAll(std::span<DueKey> keys) {
     for (DueKey& key : keys.first(std::min(width, keys.size()))) reads.push_back(Examine(&key));
     keys = keys.subspan(reads.size());
     const std::vector<size_t> bytes = co_await AwaitAll(shard_->env.scope, std::move(reads));
-    width = std::ranges::max(bytes) > ValueRoom::kSmallBytes ? 1 : std::min(width + 1, kExpiryReadsAtOnce);
+    width = std::ranges::max(bytes) > MemoryQuota::kSmallBytes ? 1 : std::min(width + 1, kExpiryReadsAtOnce);
     if (expired_keys_ >= kReapAtOnce) co_await ReapExpired();
   }
 }
@@ -158,7 +158,7 @@ Async<size_t> Expirer::Examine(DueKey* due_key) {
   }
   due_key->verdict = Verdict::kStays;
   if (expired_[tree].emplace(key->storage_key, Expired{DigestOf(*stored), BytesOfRemoval(*stored)}).second)
-    expired_keys_ += 1 + key->storage_key.size() / kNameBytesOfAKey;
+    expired_keys_ += 1 + key->storage_key.size() / kKeyNameBytes;
   co_return stored->size();
 }
 

@@ -14,7 +14,7 @@ void Values::OnView() {
 
 // An object is moved from its decoding to its write. The other kinds are built anew from their elements.
 size_t Values::CopiesToRestore(const ObjectKey& key, std::string_view backed_up) {
-  return IsCrdt(backed_up) || redis::IsRedisKey(key) ? 6 : ValueRoom::kCopies;
+  return IsCrdt(backed_up) || redis::IsRedisKey(key) ? 6 : MemoryQuota::kCopies;
 }
 
 Result<RestoreDecision> Values::DecideRestore(const KeyPtr& key, const Bytes& there, Bytes backed_up,

@@ -203,7 +203,7 @@ Async<std::vector<std::string>> BackupJobs::Restore(size_t node, std::string typ
   // Otherwise there is nothing to restore.
   const auto before = co_await data_->ChangeEach(node, type);
   auto restore = co_await Begin(node, job);
-  while (restore && restore->state == State::kRunning && restore->trees == 0) {
+  while (restore && restore->state == State::kRunning && restore->parts == 0) {
     co_await Sleep(Duration(10'000));
     restore = co_await Look(node, restore->operation_id);
   }

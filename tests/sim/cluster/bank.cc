@@ -17,8 +17,8 @@ constexpr Duration kTransferRepeatedFor = std::chrono::minutes(3), kClocksOffMax
 
 // By the table's random id, no accounts share a partition key, or some, or all.
 table::Item AccountKey(const table::Table& accounts, uint64_t account) {
-  constexpr std::array<uint64_t, 5> kAccountsOfABranch{1, 1, 3, 3, kBankAccounts};
-  const uint64_t branch = account / kAccountsOfABranch[accounts.schema().id % kAccountsOfABranch.size()];
+  constexpr std::array<uint64_t, 5> kAccountsPerBranch{1, 1, 3, 3, kBankAccounts};
+  const uint64_t branch = account / kAccountsPerBranch[accounts.schema().id % kAccountsPerBranch.size()];
   return table::ItemWith(
       {{"branch", table::Text(std::to_string(branch))}, {"id", table::Text(std::to_string(account))}});
 }

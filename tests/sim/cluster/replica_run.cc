@@ -35,7 +35,7 @@ class ReplicaRun {
     cluster.service.catches_up = rng_.Chance(0.5);
     // The tombstone of a record tells an owner to delete the rest of the outbox.
     cluster.service.reap_age_min = 15s;
-    cluster.service.graves_kept_for = rng_.Chance(0.7) ? 1s : 5s;
+    cluster.service.delete_markers_kept_for = rng_.Chance(0.7) ? 1s : 5s;
     if (rng_.Chance(0.5)) cluster.service.outbox_bytes_max = rng_.Chance(0.5) ? 600 : 3000;
     ChaosPlan& chaos = plan->chaos;
     chaos.disks_hurt_max = chaos.ChangesRing() && cluster.n_val >= 3 ? 1 : 0;

@@ -232,7 +232,7 @@ Async<> ReplicaWorkload::WatchLag(std::string site) {
   --running_;
 }
 
-// A replica that was seeded later may have seen neither an item nor its grave.
+// A replica that was seeded later may have seen neither an item nor its delete marker.
 void ReplicaWorkload::CheckLag(const std::string& from, const std::string& to, TimePoint through) {
   const auto since = serves_since_.find(to);
   if (since == serves_since_.end() || from == rolled_back_ || to == rolled_back_ || deleted_at_[from] != TimePoint())
@@ -303,7 +303,7 @@ std::string ReplicaWorkload::WhyNotEqual() const {
     const std::optional<table::Replication>& own = replica.table->definition.replication;
     if ((own ? own->shared.replicas.size() : 1) != replicas_.size())
       return site + " lists other replicas than there are";
-    if (!table::HasShape(replica.table->schema(), table::ShapeOf(first.table->schema())))
+    if (!table::HasSharedSchema(replica.table->schema(), table::SharedSchemaOf(first.table->schema())))
       return fmt::format("the indexes of {} and {} differ", site, first_site);
     const auto [here, there] = std::ranges::mismatch(replica.items, first.items);
     if (here != replica.items.end() || there != first.items.end())
@@ -313,7 +313,7 @@ std::string ReplicaWorkload::WhyNotEqual() const {
   return "";
 }
 
-std::string ReplicaWorkload::WhyGravesStay() {
+std::string ReplicaWorkload::WhyDeleteMarkersStay() {
   for (const auto& [site, replica] : replicas_) {
     SimCluster& cluster = (*group_)[site];
     for (size_t node = 0; node < cluster.size(); ++node) {
@@ -321,9 +321,11 @@ std::string ReplicaWorkload::WhyGravesStay() {
         const ObjectKey key = ParseStorageKey(storage_key).value();
         const table::BucketKind kind = table::KindOf(key.bucket);
         const bool is_entry = kind == table::BucketKind::kOutbox && key.key.size() > kPrefixBits / 8;
-        const bool is_grave = kind == table::BucketKind::kGraves && group_->clocks_are_right;
-        if ((is_entry || is_grave) && !cluster.IsOut(node) && !table::ValueOfObject(object).value_or("").empty())
-          return fmt::format("{} stays at node {} of {}", is_grave ? "a grave" : "an entry of an outbox", node, site);
+        const bool is_delete_marker = kind == table::BucketKind::kDeleteMarkers && group_->clocks_are_right;
+        if ((is_entry || is_delete_marker) && !cluster.IsOut(node) &&
+            !table::ValueOfObject(object).value_or("").empty())
+          return fmt::format("{} stays at node {} of {}", is_delete_marker ? "a grave" : "an entry of an outbox", node,
+                             site);
       }
     }
   }
@@ -343,7 +345,7 @@ std::string ReplicaWorkload::WhyRestless(const SiteNames& live) {
   if (old != replicas_.end() && replicas_.size() > 1 && !old->second.table->definition.replication)
     replicas_.erase(old);
   why = WhyNotEqual();
-  if (why.empty()) why = WhyGravesStay();
+  if (why.empty()) why = WhyDeleteMarkersStay();
   return why.empty() ? group_->WhyLagging(live) : why;
 }
 
@@ -378,7 +380,7 @@ void ReplicaWorkload::JudgeKey(const Bytes& key) {
   if (!won_by && !item.empty()) Report("P27", name + " has a value that no client has written");
   for (const Write& write : writes_) {
     if (write.key != key || !MustStay(write)) continue;
-    // A loss may have left the site alone, and the writes of an ordinary table have no graves.
+    // A loss may have left the site alone, and the writes of an ordinary table have no delete markers.
     const bool is_stamped =
         stamps_.BornAt(write.site, key, write.began) == write.stamp || (lost_.empty() && rolled_back_.empty());
     const bool is_replaced =

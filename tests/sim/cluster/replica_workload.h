@@ -64,7 +64,7 @@ class ReplicaWorkload {
   Async<> WatchLag(std::string site);
   void CheckLag(const std::string& from, const std::string& to, TimePoint through);
   std::string WhyNotEqual() const;
-  std::string WhyGravesStay();
+  std::string WhyDeleteMarkersStay();
   bool MustStay(const Write& write) const;
   void JudgeKey(const Bytes& key);
   void Report(const char* property, std::string what);

@@ -6,15 +6,15 @@
 namespace dynamo::sim {
 namespace {
 
-// nullopt: the object is neither an item nor a grave.
+// nullopt: the object is neither an item nor a delete marker.
 StampWatch::Stamp StampIn(const Bytes& bucket, const Object& object) {
   if (object.never_written() || object.deleted()) return std::nullopt;
   const Sibling& value = object.siblings.front();
   if (table::KindOf(bucket) == table::BucketKind::kItems)
     return {{value.last_modified_us, table::HashOfItem(table::DecodeStoredItem(value.content.value).value().item)}};
-  if (table::KindOf(bucket) != table::BucketKind::kGraves) return std::nullopt;
-  const table::Grave grave = table::Decode<table::Grave>(value.content.value).value();
-  return {{grave.time, grave.hash, /*deleted=*/true}};
+  if (table::KindOf(bucket) != table::BucketKind::kDeleteMarkers) return std::nullopt;
+  const table::DeleteMarker delete_marker = table::Decode<table::DeleteMarker>(value.content.value).value();
+  return {{delete_marker.time, delete_marker.hash, /*deleted=*/true}};
 }
 
 }  // namespace
@@ -94,14 +94,14 @@ StampWatch::Stamp StampWatch::HighestEver(const std::string& site, const Bytes& 
   return found == sites_.at(site).highest.end() ? Stamp() : found->second;
 }
 
-std::vector<table::ItemStamp> StampWatch::StampsOfLastReplica(const std::string& site, const Bytes& key) const {
-  std::vector<table::ItemStamp> stamps;
+std::vector<table::ItemVersion> StampWatch::StampsOfLastReplica(const std::string& site, const Bytes& key) const {
+  std::vector<table::ItemVersion> stamps;
   const auto history = sites_.at(site).keys.find(key);
   if (history == sites_.at(site).keys.end()) return stamps;
   for (const auto& [version, stored] : history->second) {
     const auto& [id, stamp] = stored;
     if (id != 0 && id != sites_.at(site).tables.back()) continue;
-    // An earlier replica's graves are gone.
+    // An earlier replica's delete markers are gone.
     const bool is_earlier = version < BeginOf(site, key);
     if (is_earlier) stamps.clear();
     if (stamp && !(is_earlier && stamp->deleted)) stamps.push_back(*stamp);
@@ -110,20 +110,20 @@ std::vector<table::ItemStamp> StampWatch::StampsOfLastReplica(const std::string&
 }
 
 StampWatch::Stamp StampWatch::Highest(const std::string& site, const Bytes& key) const {
-  const std::vector<table::ItemStamp> stamps = StampsOfLastReplica(site, key);
+  const std::vector<table::ItemVersion> stamps = StampsOfLastReplica(site, key);
   return stamps.empty() ? Stamp() : std::ranges::max(stamps);
 }
 
 bool StampWatch::HasReturned(const std::string& site, const Bytes& key) const {
   Stamp highest;
-  for (const table::ItemStamp& stamp : StampsOfLastReplica(site, key)) {
+  for (const table::ItemVersion& stamp : StampsOfLastReplica(site, key)) {
     if (!stamp.deleted && stamp < highest) return true;
     highest = std::max(highest, Stamp(stamp));
   }
   return false;
 }
 
-bool StampWatch::WasBuried(const Bytes& key, const table::ItemStamp& stamp) const {
+bool StampWatch::WasBuried(const Bytes& key, const table::ItemVersion& stamp) const {
   const auto& births = births_.at(key);
   return std::any_of(births.lower_bound(stamp), births.end(), [](const auto& birth) { return birth.first.deleted; });
 }

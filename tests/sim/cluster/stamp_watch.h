@@ -1,4 +1,4 @@
-// Records the stamps of a global table's items and graves, as they reach the disks of all sites.
+// Records the stamps of a global table's items and delete markers, as they reach the disks of all sites.
 #pragma once
 
 #include <map>
@@ -11,7 +11,7 @@ namespace dynamo::sim {
 
 class StampWatch {
  public:
-  using Stamp = std::optional<table::ItemStamp>;
+  using Stamp = std::optional<table::ItemVersion>;
 
   // `group` outlives it, or Detach is called first. The sites have only one table.
   explicit StampWatch(SiteGroup* group);
@@ -23,14 +23,14 @@ class StampWatch {
   Stamp HighestEver(const std::string& site, const Bytes& key) const;
   // These two are of the site's last replica.
   Stamp Highest(const std::string& site, const Bytes& key) const;
-  // Whether an item has followed a higher stamp there, or the grave of its own stamp.
+  // Whether an item has followed a higher stamp there, or the delete marker of its own stamp.
   bool HasReturned(const std::string& site, const Bytes& key) const;
-  // Whether any site has had a grave with this stamp or a higher one.
-  bool WasBuried(const Bytes& key, const table::ItemStamp& stamp) const;
+  // Whether any site has had a delete marker with this stamp or a higher one.
+  bool WasBuried(const Bytes& key, const table::ItemVersion& stamp) const;
 
  private:
   struct Stored {
-    uint64_t table = 0;  // 0 for a grave.
+    uint64_t table = 0;  // 0 for a delete marker.
     Stamp stamp = {};    // nullopt: the tombstone of the item.
   };
   using History = std::map<consistent::Version, Stored>;
@@ -52,11 +52,11 @@ class StampWatch {
   // The version at which the site's last replica has begun in the key's partition. UINT64_MAX: there is none.
   consistent::Version BeginOf(const std::string& site, const Bytes& key) const;
   // From the key's state at that beginning on.
-  std::vector<table::ItemStamp> StampsOfLastReplica(const std::string& site, const Bytes& key) const;
+  std::vector<table::ItemVersion> StampsOfLastReplica(const std::string& site, const Bytes& key) const;
 
   SiteGroup* group_;
   std::map<std::string, Site> sites_;
-  std::map<Bytes, std::map<table::ItemStamp, Birth>> births_;
+  std::map<Bytes, std::map<table::ItemVersion, Birth>> births_;
 };
 
 }  // namespace dynamo::sim

@@ -195,7 +195,7 @@ void TestCluster::LoseObjects(size_t index) {
     if (key >= copies && key < end_of_copies) ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kNames, key, {}});
   }
   // As with a dropped table, the next start does not trust its journals.
-  ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, kJournalLifeKey, {}});
+  ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, kJournalEpochKey, {}});
   node(index).disk().Apply(ops);
 }
 

@@ -17,8 +17,8 @@ class HeadroomTest : public ::testing::Test {
  protected:
   using Rank = Headroom::Rank;
 
-  std::optional<Headroom::Promise> Ask(Rank rank, uint64_t percent) const {
-    return memory_.headroom.TryPromise(rank, percent * memory_.percent);
+  std::optional<Headroom::Reservation> Ask(Rank rank, uint64_t percent) const {
+    return memory_.headroom.TryReserve(rank, percent * memory_.percent);
   }
 
   FakeMemory memory_{10u << 20};
@@ -39,7 +39,7 @@ TEST_F(HeadroomTest, SmallAndBegunWorkGoOnWhenLargeNewWorkWaits) {
   memory_.used_percent = 66;
   EXPECT_FALSE(Ask(Rank::kRequests, 1));
   EXPECT_TRUE(memory_.headroom.is_short());
-  EXPECT_TRUE(memory_.headroom.TryPromise(Rank::kRequests, 1u << 20));
+  EXPECT_TRUE(memory_.headroom.TryReserve(Rank::kRequests, 1u << 20));
   EXPECT_TRUE(Ask(Rank::kMessages, 15));
 }
 
@@ -85,16 +85,16 @@ TEST_F(HeadroomTest, ThePromisesOfOneRankNeverTakeTheUseAboveTheHighestCeiling) 
     const auto rank = static_cast<Rank>(rng.Next() % 6);
     memory_.used_percent = rng.Next() % 85;
     memory_.headroom.Measure();
-    std::vector<Headroom::Promise> promises(20);
+    std::vector<Headroom::Reservation> reservations(20);
     for (int step = 0; step < 300; ++step) {
-      Headroom::Promise& promise = promises[rng.Next() % promises.size()];
-      if (rng.Chance(0.3)) promise = {};
-      memory_.headroom.Grow(&promise, rank, (50 * memory_.percent) >> (rng.Next() % 12));
+      Headroom::Reservation& reservation = reservations[rng.Next() % reservations.size()];
+      if (rng.Chance(0.3)) reservation = {};
+      memory_.headroom.Grow(&reservation, rank, (50 * memory_.percent) >> (rng.Next() % 12));
       ASSERT_LE(memory_.headroom.Measure() + memory_.headroom.promised_bytes(),
                 Headroom::kHighestCeiling * memory_.percent)
           << seed;
     }
-    promises.clear();
+    reservations.clear();
     ASSERT_EQ(memory_.headroom.promised_bytes(), 0u);
   }
 }

@@ -62,7 +62,7 @@ TEST_F(MemoryGuardTest, ReturnsFreedMemoryInsteadOfActing) {
 
 TEST_F(MemoryGuardTest, LendsTheCachesToALargeValueForSomeSeconds) {
   LookAt(50);
-  EXPECT_FALSE(guard_.headroom().TryPromise(Headroom::Rank::kValues, 20 * kPercent));
+  EXPECT_FALSE(guard_.headroom().TryReserve(Headroom::Rank::kValues, 20 * kPercent));
   LookAt(30);
   EXPECT_EQ(changes_, std::vector{true});
   for (int i = 0; i < 10; ++i) LookAt(30);

@@ -79,9 +79,9 @@ TEST(Sizing, TheManualHasTheTable) {
   add_row("| One Redis step, in MiB |", [&](const Sizing& of) { return mib(of.service.step_memory_bytes_max); });
   add_row("| All request bodies above 64 KiB, and likewise all responses, in MiB |",
           [&](const Sizing& of) { return mib(of.body_bytes); });
-  add_row("| Client connections |", [](const Sizing& of) { return of.client_connection_bytes / kBytesOfAConnection; });
+  add_row("| Client connections |", [](const Sizing& of) { return of.client_connection_bytes / kConnectionBytes; });
   add_row("| Client connections if all of them use TLS |",
-          [](const Sizing& of) { return of.client_connection_bytes / (kBytesOfAConnection + kBytesOfTls); });
+          [](const Sizing& of) { return of.client_connection_bytes / (kConnectionBytes + kBytesOfTls); });
   add_row("| The fields of an HTTP header |", [](const Sizing& of) { return of.header_fields_max; });
   add_row("| Unfinished handshakes at the peer port, and at the site port |",
           [](const Sizing& of) { return of.handshakes_max; });

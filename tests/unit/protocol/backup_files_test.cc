@@ -55,8 +55,8 @@ Bytes RandomValue(Rng& rng, size_t bytes) {
   return value;
 }
 
-void KeepFiles(std::vector<BackupTreeWriter::File> from, BackupContents* files) {
-  for (BackupTreeWriter::File& file : from) {
+void KeepFiles(std::vector<BackupPartWriter::File> from, BackupContents* files) {
+  for (BackupPartWriter::File& file : from) {
     EXPECT_FALSE(files->contains(file.name)) << file.name;
     (*files)[file.name] = std::move(file.content);
   }
@@ -64,7 +64,7 @@ void KeepFiles(std::vector<BackupTreeWriter::File> from, BackupContents* files) 
 
 // Passes objects to the writer until `end`.
 using ObjectIterator = std::vector<std::pair<std::string, Bytes>>::const_iterator;
-void WriteObjects(BackupTreeWriter* writer, ObjectIterator begin, ObjectIterator end, BackupContents* files) {
+void WriteObjects(BackupPartWriter* writer, ObjectIterator begin, ObjectIterator end, BackupContents* files) {
   for (; begin != end; ++begin) {
     const auto& [key, object] = *begin;
     if (!writer->Reuse(PositionIn(key), HashOf(object))) {
@@ -74,14 +74,14 @@ void WriteObjects(BackupTreeWriter* writer, ObjectIterator begin, ObjectIterator
   }
 }
 
-peer::BackedUpTree WriteTree(const std::string& name, const peer::BackupIndex& earlier, const BackupContents& objects,
+peer::BackedUpPart WritePart(const std::string& name, const peer::BackupIndex& earlier, const BackupContents& objects,
                              BackupContents* files, BackupSizes sizes = kSmallBackup) {
-  BackupTreeWriter writer(name, earlier, sizes);
+  BackupPartWriter writer(name, earlier, sizes);
   const auto ordered = InRingOrder(objects);
   WriteObjects(&writer, ordered.begin(), ordered.end(), files);
-  peer::BackedUpTree tree;
-  KeepFiles(writer.Finish(&tree).value(), files);
-  return tree;
+  peer::BackedUpPart part;
+  KeepFiles(writer.Finish(&part).value(), files);
+  return part;
 }
 
 template <class Message>
@@ -92,16 +92,16 @@ Message Decoded(const Bytes& stored) {
   return message;
 }
 
-peer::BackupIndex IndexOf(const peer::BackedUpTree& tree, const BackupContents& files) {
-  return tree.index().empty() ? peer::BackupIndex() : Decoded<peer::BackupIndex>(files.at(tree.index()));
+peer::BackupIndex IndexOf(const peer::BackedUpPart& part, const BackupContents& files) {
+  return part.index().empty() ? peer::BackupIndex() : Decoded<peer::BackupIndex>(files.at(part.index()));
 }
 
 // nullopt: a file is missing, or does not fit.
-std::optional<BackupContents> ObjectsIn(const peer::BackedUpTree& tree, const BackupContents& files) {
+std::optional<BackupContents> ObjectsIn(const peer::BackedUpPart& part, const BackupContents& files) {
   BackupContents objects;
-  if (tree.index().empty()) return objects;
-  if (!files.contains(tree.index())) return std::nullopt;
-  const peer::BackupIndex index = IndexOf(tree, files);
+  if (part.index().empty()) return objects;
+  if (!files.contains(part.index())) return std::nullopt;
+  const peer::BackupIndex index = IndexOf(part, files);
   const auto entries = EntriesByBlock(index);
   if (!entries) return std::nullopt;
   for (int i = 0; i < index.blocks_size(); ++i) {
@@ -191,20 +191,20 @@ TEST(BackupBlock, AllocatesNoSizeThatABlockOnlyClaims) {
   EXPECT_THAT(DecodeBackupBlock(WithBackupChecksum(block), &manifest).error().message, HasSubstr("size"));
 }
 
-// ---- Trees
+// ---- Parts
 
-TEST(BackupTreeWriter, HasNoFilesWithoutObjects) {
+TEST(BackupPartWriter, HasNoFilesWithoutObjects) {
   BackupContents files;
-  const peer::BackedUpTree tree = WriteTree("a/0-3-1", {}, {}, &files);
+  const peer::BackedUpPart part = WritePart("a/0-3-1", {}, {}, &files);
   EXPECT_THAT(files, IsEmpty());
-  EXPECT_EQ(tree.index(), "");
+  EXPECT_EQ(part.index(), "");
 }
 
-TEST(BackupTreeWriter, ObjectsThatDidNotChangeAreNotWrittenAgain) {
+TEST(BackupPartWriter, ObjectsThatDidNotChangeAreNotWrittenAgain) {
   Rng rng(1);
   BackupContents files, objects;
   for (int i = 0; i < 100; ++i) objects[std::to_string(i)] = RandomValue(rng, 100);
-  const peer::BackedUpTree first = WriteTree("a/0-3-1", {}, objects, &files);
+  const peer::BackedUpPart first = WritePart("a/0-3-1", {}, objects, &files);
   EXPECT_GT(first.packs_size(), 5);
   EXPECT_EQ(first.objects(), 100u);
   EXPECT_GT(first.bytes(), 10'000u);
@@ -216,7 +216,7 @@ TEST(BackupTreeWriter, ObjectsThatDidNotChangeAreNotWrittenAgain) {
 
   objects["7"] = "new";
   objects.erase("8");
-  const peer::BackedUpTree second = WriteTree("b/0-3-1", IndexOf(first, files), objects, &files);
+  const peer::BackedUpPart second = WritePart("b/0-3-1", IndexOf(first, files), objects, &files);
   EXPECT_EQ(second.packs_size(), first.packs_size() + 1);
   EXPECT_LT(second.bytes_written(), first.bytes_written() / 3);  // It has an index of its own.
   EXPECT_EQ(ObjectsIn(second, files), objects);
@@ -225,72 +225,72 @@ TEST(BackupTreeWriter, ObjectsThatDidNotChangeAreNotWrittenAgain) {
   EXPECT_EQ(second.bytes(), bytes);
 }
 
-TEST(BackupTreeWriter, PacksThatAreMostlyUnusedAreWrittenAnew) {
+TEST(BackupPartWriter, PacksThatAreMostlyUnusedAreWrittenAnew) {
   Rng rng(2);
   BackupContents files, objects;
   for (int i = 0; i < 11; ++i) objects[std::to_string(i)] = RandomValue(rng, 100);
-  peer::BackedUpTree tree = WriteTree("0/0-3-1", {}, objects, &files);
-  ASSERT_EQ(tree.packs_size(), 1);
+  peer::BackedUpPart part = WritePart("0/0-3-1", {}, objects, &files);
+  ASSERT_EQ(part.packs_size(), 1);
   // Each backup needs less of the first pack, until one finds that less than half of it is in use.
   std::vector<bool> uses_first;
   for (int i = 0; i < 8; ++i) {
     objects[std::to_string(i)] = "new";
-    tree = WriteTree(std::to_string(i + 1) + "/0-3-1", IndexOf(tree, files), objects, &files);
-    uses_first.push_back(std::any_of(tree.packs().begin(), tree.packs().end(),
+    part = WritePart(std::to_string(i + 1) + "/0-3-1", IndexOf(part, files), objects, &files);
+    uses_first.push_back(std::any_of(part.packs().begin(), part.packs().end(),
                                      [](const peer::BackupPack& pack) { return pack.name() == "packs/0/0-3-1-1"; }));
-    EXPECT_EQ(ObjectsIn(tree, files), objects);
+    EXPECT_EQ(ObjectsIn(part, files), objects);
   }
   EXPECT_THAT(uses_first, ElementsAre(true, true, true, true, true, true, false, false));
 }
 
-TEST(BackupTreeWriter, SmallPacksOfManyBackupsAreJoined) {
+TEST(BackupPartWriter, SmallPacksOfManyBackupsAreJoined) {
   Rng rng(3);
   BackupContents files, objects;
-  peer::BackedUpTree tree;
+  peer::BackedUpPart part;
   int most = 0;
-  for (int i = 0; i < 3 * BackupTreeWriter::kSmallPacksMax; ++i) {
+  for (int i = 0; i < 3 * BackupPartWriter::kSmallPacksMax; ++i) {
     objects[std::to_string(i)] = RandomValue(rng, 50);
-    tree = WriteTree(std::to_string(i) + "/0-3-1", IndexOf(tree, files), objects, &files, BackupSizes());
-    most = std::max(most, tree.packs_size());
+    part = WritePart(std::to_string(i) + "/0-3-1", IndexOf(part, files), objects, &files, BackupSizes());
+    most = std::max(most, part.packs_size());
   }
-  EXPECT_EQ(most, BackupTreeWriter::kSmallPacksMax + 1);
-  EXPECT_EQ(ObjectsIn(tree, files), objects);
+  EXPECT_EQ(most, BackupPartWriter::kSmallPacksMax + 1);
+  EXPECT_EQ(ObjectsIn(part, files), objects);
 }
 
-TEST(BackupTreeWriter, LargeObjectHasABlockAndAPackOfItsOwn) {
+TEST(BackupPartWriter, LargeObjectHasABlockAndAPackOfItsOwn) {
   Rng rng(4);
   BackupContents files, objects;
   for (int i = 0; i < 9; ++i) objects[std::to_string(i)] = RandomValue(rng, 30);
   const std::string large = InRingOrder(objects)[4].first;
   objects[large] = RandomValue(rng, 10'000);
-  const peer::BackedUpTree tree = WriteTree("a/0-3-1", {}, objects, &files);
-  const auto entries = EntriesByBlock(IndexOf(tree, files));
+  const peer::BackedUpPart part = WritePart("a/0-3-1", {}, objects, &files);
+  const auto entries = EntriesByBlock(IndexOf(part, files));
   EXPECT_THAT(*entries, ElementsAre(SizeIs(4), ElementsAre(4u), SizeIs(4)));
-  EXPECT_EQ(tree.packs_size(), 3);
-  EXPECT_EQ(ObjectsIn(tree, files), objects);
+  EXPECT_EQ(part.packs_size(), 3);
+  EXPECT_EQ(ObjectsIn(part, files), objects);
 }
 
-TEST(BackupTreeWriter, TellsObjectsApartWhosePositionsHaveTheSameHalf) {
+TEST(BackupPartWriter, TellsObjectsApartWhosePositionsHaveTheSameHalf) {
   BackupContents files;
   peer::BackupIndex index;
   for (const char* backup : {"a", "b"}) {
-    BackupTreeWriter writer(std::string(backup) + "/0-3-1", index, kSmallBackup);
+    BackupPartWriter writer(std::string(backup) + "/0-3-1", index, kSmallBackup);
     for (const char* key : {"x", "y"}) {
       if (writer.Reuse({5, 0}, HashOf(key))) continue;
       EXPECT_STREQ(backup, "a");
       writer.Add({5, 0}, HashOf(key), BackupRecordOf(key, key));
     }
-    peer::BackedUpTree tree;
-    KeepFiles(writer.Finish(&tree).value(), &files);
-    EXPECT_EQ(ObjectsIn(tree, files), (BackupContents{{"x", "x"}, {"y", "y"}}));
-    index = IndexOf(tree, files);
+    peer::BackedUpPart part;
+    KeepFiles(writer.Finish(&part).value(), &files);
+    EXPECT_EQ(ObjectsIn(part, files), (BackupContents{{"x", "x"}, {"y", "y"}}));
+    index = IndexOf(part, files);
   }
 }
 
-TEST(BackupTreeWriter, UsesNoIndexWhoseListsDoNotFit) {
+TEST(BackupPartWriter, UsesNoIndexWhoseListsDoNotFit) {
   BackupContents files;
   const BackupContents objects{{"a", "1"}, {"b", "2"}};
-  const peer::BackupIndex good = IndexOf(WriteTree("a/0-3-1", {}, objects, &files), files);
+  const peer::BackupIndex good = IndexOf(WritePart("a/0-3-1", {}, objects, &files), files);
   std::vector<peer::BackupIndex> broken(5, good);
   broken[0].add_positions(1);
   broken[1].mutable_digests()->RemoveLast();
@@ -299,8 +299,8 @@ TEST(BackupTreeWriter, UsesNoIndexWhoseListsDoNotFit) {
   broken[4].clear_bytes_of();
   for (size_t i = 0; i < broken.size(); ++i) {
     EXPECT_EQ(EntriesByBlock(broken[i]).error().code, Errc::kCorrupt) << i;
-    const peer::BackedUpTree tree = WriteTree(std::to_string(i) + "/0-3-1", broken[i], objects, &files);
-    EXPECT_EQ(ObjectsIn(tree, files), objects);
+    const peer::BackedUpPart part = WritePart(std::to_string(i) + "/0-3-1", broken[i], objects, &files);
+    EXPECT_EQ(ObjectsIn(part, files), objects);
   }
   peer::BackupIndex wrong_record = good;
   wrong_record.set_record_of(0, 2);
@@ -329,7 +329,7 @@ class BackupHistory {
   // Whether each backup has the objects of its moment.
   bool IsWhole() const {
     return std::all_of(manifests_.begin(), manifests_.end(), [this](const auto& entry) {
-      return ObjectsIn(entry.second.trees(0), files_) == objects_of_.at(entry.first);
+      return ObjectsIn(entry.second.parts(0), files_) == objects_of_.at(entry.first);
     });
   }
   BackupContents& files() { return files_; }
@@ -339,7 +339,7 @@ class BackupHistory {
   struct Running {
     std::string id;
     peer::BackupRunning said;
-    std::unique_ptr<BackupTreeWriter> writer;
+    std::unique_ptr<BackupPartWriter> writer;
     BackupContents objects;
     std::vector<std::pair<std::string, Bytes>> ordered;
   };
@@ -365,9 +365,9 @@ class BackupHistory {
     if (!manifests_.empty() && rng_.Chance(0.8)) {
       const auto parent = std::next(manifests_.begin(), Any(manifests_));
       running_->said.set_parent(parent->first);
-      earlier = IndexOf(parent->second.trees(0), files_);
+      earlier = IndexOf(parent->second.parts(0), files_);
     }
-    running_->writer = std::make_unique<BackupTreeWriter>(running_->id + "/0-3-1", earlier, kSmallBackup);
+    running_->writer = std::make_unique<BackupPartWriter>(running_->id + "/0-3-1", earlier, kSmallBackup);
     running_->objects = objects_;
     running_->ordered = InRingOrder(objects_);
     WriteObjects(running_->writer.get(), running_->ordered.begin(), Middle(), &files_);
@@ -377,7 +377,7 @@ class BackupHistory {
     WriteObjects(running_->writer.get(), Middle(), running_->ordered.end(), &files_);
     peer::BackupManifest manifest;
     manifest.set_id(running_->id);
-    KeepFiles(running_->writer->Finish(manifest.add_trees()).value(), &files_);
+    KeepFiles(running_->writer->Finish(manifest.add_parts()).value(), &files_);
     manifests_[running_->id] = manifest;
     objects_of_[running_->id] = running_->objects;
     running_.reset();
@@ -473,7 +473,7 @@ BackupContents ExampleBackup() {
   folder.set_cluster("0123456789abcdef");
   files["folder"] = EncodeBackupBlock(folder);
 
-  BackupTreeWriter writer("20260102T030405/0-3-1", {});
+  BackupPartWriter writer("20260102T030405/0-3-1", {});
   std::map<Bytes, peer::BackupRecord> records;
   for (const auto& [key, object] : ExampleObjects()) {
     peer::BackupRecord& record = records[StorageKeyOf(key, kExampleSeed)];
@@ -490,7 +490,7 @@ BackupContents ExampleBackup() {
   manifest.set_partitions(1);
   manifest.set_ring_seed(kExampleSeed);
   manifest.add_types()->set_name("siblings");
-  KeepFiles(writer.Finish(manifest.add_trees()).value(), &files);
+  KeepFiles(writer.Finish(manifest.add_parts()).value(), &files);
   files["manifests/20260102T030405"] = EncodeBackupBlock(manifest);
   return files;
 }
@@ -502,11 +502,11 @@ void ExpectExample(const BackupContents& files) {
   EXPECT_EQ(manifest.id(), "20260102T030405");
   EXPECT_EQ(manifest.ring_seed(), kExampleSeed);
   EXPECT_EQ(manifest.types(0).name(), "siblings");
-  ASSERT_EQ(manifest.trees_size(), 1);
-  EXPECT_EQ(manifest.trees(0).objects(), 2u);
+  ASSERT_EQ(manifest.parts_size(), 1);
+  EXPECT_EQ(manifest.parts(0).objects(), 2u);
   BackupContents expected;
   for (const auto& [key, object] : ExampleObjects()) expected[key.key] = EncodeObject(object);
-  EXPECT_EQ(ObjectsIn(manifest.trees(0), files), expected);
+  EXPECT_EQ(ObjectsIn(manifest.parts(0), files), expected);
 }
 
 TEST(BackupFormat, IsWhatThisReleaseWrites) { ExpectExample(ExampleBackup()); }

@@ -48,10 +48,10 @@ class LogOfOnePartition : public ::testing::Test {
     round.set_time_us(now);
     round.set_clock(clock_);
     if (clock_ > now + 2 * kSecond) round.set_ahead_us(clock_ - now);
-    peer::FeedPiece& piece = *round.add_pieces();
-    piece.set_after(round.number());
-    piece.set_through(round.number() + 1);
-    piece.set_closed(clock_);
+    peer::FeedSegment& segment = *round.add_segments();
+    segment.set_after(round.number());
+    segment.set_through(round.number() + 1);
+    segment.set_closed(clock_);
     AddRound(round, clock_, kPauseMax, &state_);
   }
   void RunRounds(WallMicros first, WallMicros last) {
@@ -189,7 +189,7 @@ TEST_F(LogOfOnePartition, RetainsTheBaseBeforeTheWindowAndThoseThatAreNeeded) {
     Begin(time);
     RunRound(time + 10);
     if (time < 400) RunRound(time + 60);
-    state_.set_next_round(state_.next_round() + 2 * kRoundsOfAFolder);
+    state_.set_next_round(state_.next_round() + 2 * kRoundsPerFolder);
   }
   const auto expired = [this](WallMicros from, WallMicros now) {
     return ExpiredBases(state_, from * kSecond, now * kSecond);

@@ -20,7 +20,7 @@ class RestoreLeasesTest : public testing::Test {
   }
   void Finish(uint64_t run, uint64_t trees) {
     peer::RestoreResult result;
-    result.set_trees(trees);
+    result.set_parts(trees);
     Send({run, LeaseRequest::Release{result}});
   }
 
@@ -31,7 +31,7 @@ class RestoreLeasesTest : public testing::Test {
 };
 
 TEST_F(RestoreLeasesTest, DecodesTheFiveRequestsFromTheirFields) {
-  peer::RestoreHold hold;
+  peer::RestoreLease hold;
   hold.set_run(kRun);
   const auto decode = [&hold] {
     LeaseRequest request = DecodeLeaseRequest(hold);
@@ -50,7 +50,7 @@ TEST_F(RestoreLeasesTest, DecodesTheFiveRequestsFromTheirFields) {
   hold.clear_cancelled();
   hold.set_end(true);
   EXPECT_TRUE(decode().Is<LeaseRequest::Release>());
-  hold.mutable_result()->set_trees(3);
+  hold.mutable_result()->set_parts(3);
   EXPECT_TRUE(decode().Is<LeaseRequest::Release>());
 }
 
@@ -111,9 +111,9 @@ TEST_F(RestoreLeasesTest, KeepsTheResultUntilTheRunBeginsAgain) {
   Finish(kRun, 3);
   Send({kRun, LeaseRequest::Release()});
   EXPECT_FALSE(Query().begun());
-  EXPECT_EQ(Query().result().trees(), 3u);
+  EXPECT_EQ(Query().result().parts(), 3u);
   Finish(kRun, 4);
-  EXPECT_EQ(Query().result().trees(), 4u);
+  EXPECT_EQ(Query().result().parts(), 4u);
   EXPECT_FALSE(Acquire(400).has_result());
 }
 

@@ -13,9 +13,9 @@ class SealedPartition : public ::testing::Test {
   static constexpr WallMicros kLease = 100;
 
   Sealed Apply(Seal seal, uint64_t backlog_max = UINT64_MAX) {
-    consistent::View view(&names_, &objects_, ++version_, time_, nullptr, tally_, time_);
+    consistent::View view(&names_, &objects_, ++version_, time_, nullptr, counters_, time_);
     const Sealed sealed = ApplySeal(seal, layout_, 0, backlog_max, &view, &fence_);
-    tally_ = view.tally();
+    counters_ = view.counters();
     return sealed;
   }
   Sealed Begin(uint64_t reader) { return Apply({0, reader, Seal::Action::kBegin, kLease}); }
@@ -27,7 +27,7 @@ class SealedPartition : public ::testing::Test {
   const std::vector<KeyName> names_;
   const consistent::Objects objects_;
   Fence fence_;
-  consistent::Tally tally_;
+  consistent::PartitionCounters counters_;
   consistent::Version version_ = 0;
   WallMicros time_ = 1000;
 };
@@ -48,16 +48,16 @@ TEST_F(SealedPartition, ClosesOnlyTheStampsBelowItsLocks) {
 
 TEST_F(SealedPartition, KeepsTheFeedUntilTheReaderHasPassedIt) {
   const FeedMark begun = Begin(kReader).end;
-  tally_.logged_bytes += 30;
+  counters_.logged_bytes += 30;
   fence_.MoveCursor({FeedCursor::kRelay, EndOfVersion(layout_, 0, 100)});
   const Sealed first = Begin(kReader);
   EXPECT_EQ(first.cursor.value().version, begun.version);
   EXPECT_EQ(fence_.Floor(), EndOfVersion(layout_, 0, begun.version));
-  EXPECT_EQ(BacklogOf(fence_, tally_), 30u);
+  EXPECT_EQ(BacklogOf(fence_, counters_), 30u);
 
   Renew(kReader, first.end);
   EXPECT_EQ(Renew(kReader, begun).cursor.value().version, first.end.version);
-  EXPECT_EQ(BacklogOf(fence_, tally_), 0u);
+  EXPECT_EQ(BacklogOf(fence_, counters_), 0u);
   Apply({0, kReader, Seal::Action::kEnd});
   EXPECT_FALSE(fence_.Logs());
   EXPECT_EQ(fence_.Floor(), EndOfVersion(layout_, 0, 100));
@@ -93,7 +93,7 @@ TEST_F(SealedPartition, TakesManyVersionsWithoutEntriesForNoLoss) {
 TEST_F(SealedPartition, DropsOnlyTheReaderWithTooLargeABacklog) {
   fence_.MoveCursor({FeedCursor::kRelay, "a"});
   Begin(kReader);
-  tally_.logged_bytes += 30;
+  counters_.logged_bytes += 30;
   Begin(kOtherReader);
   EXPECT_TRUE(Renew(kOtherReader, {}, /*backlog_max=*/29).cursor);
   EXPECT_FALSE(Renew(kReader).cursor);

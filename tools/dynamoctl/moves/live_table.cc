@@ -19,8 +19,8 @@ Status AwaitEach(std::vector<std::future<Status>> futures) {
 }
 
 Status ForEachBatchOf(const json::array& keys, const std::function<Status(json::array)>& work) {
-  for (size_t first = 0; first < keys.size(); first += kKeysOfABatch) {
-    const size_t end = std::min(first + kKeysOfABatch, keys.size());
+  for (size_t first = 0; first < keys.size(); first += kKeysPerBatch) {
+    const size_t end = std::min(first + kKeysPerBatch, keys.size());
     if (Status done = work(json::array(keys.begin() + first, keys.begin() + end)); !done) return done;
   }
   return {};
@@ -93,7 +93,7 @@ Status LiveTable::Write(ItemChanges changes, const WriteTerms& terms) {
   std::vector<std::future<Status>> batches;
   for (auto next = changes.begin(); next != changes.end();) {
     ItemChanges batch;
-    for (size_t bytes = 0; next != changes.end() && batch.size() < kItemsOfABatch && bytes < kBytesOfABatch; ++next) {
+    for (size_t bytes = 0; next != changes.end() && batch.size() < kItemsPerBatch && bytes < kBytesOfABatch; ++next) {
       bytes += PrepareForBatch(&*next);
       batch.push_back(std::move(*next));
     }

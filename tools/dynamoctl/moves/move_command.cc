@@ -45,7 +45,7 @@ Status CheckRemoteAnswers(const TablePair& pair, Side source, Retries* retries) 
 
 const CLI::Option* AddRetryOption(CLI::App* command, int* seconds, std::string_view help) {
   return command
-      ->add_option("--retry-seconds", *seconds, fmt::format("{}; {} with --follow", help, kRetrySecondsOfAMove))
+      ->add_option("--retry-seconds", *seconds, fmt::format("{}; {} with --follow", help, kRetrySecondsPerMove))
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
 }

@@ -14,7 +14,7 @@ struct MoveOrder {
 };
 
 // A move runs for days, so it waits longer for a server than other commands.
-inline constexpr int kRetrySecondsOfAMove = 900;
+inline constexpr int kRetrySecondsPerMove = 900;
 // Adds --retry-seconds. Its help ends with the default of a move, which the caller applies.
 const CLI::Option* AddRetryOption(CLI::App* command, int* seconds, std::string_view help);
 

@@ -80,8 +80,8 @@ Status ShardReader::Open() {
 }
 
 Result<std::optional<Duration>> ShardReader::Poll() {
-  constexpr size_t kRecordsOfALargePage = 100;
-  constexpr int kEmptyPagesOfAnIdleShard = 3;
+  constexpr size_t kRecordsPerLargePage = 100;
+  constexpr int kEmptyPagesPerIdleShard = 3;
   if (Status open = iterator_.empty() ? Open() : Status(); !open) return Fail(std::move(open.error()));
   std::unique_lock if_long(common_->long_answers, std::defer_lock);
   const WallMicros asked_us = SystemTime();
@@ -89,10 +89,10 @@ Result<std::optional<Duration>> ShardReader::Poll() {
   if (!page) return Fail(std::move(page.error()));
   iterator_ = std::move(page->next_iterator);
   const size_t records = page->records.size();
-  const bool is_large = records >= kRecordsOfALargePage || if_long.owns_lock();
+  const bool is_large = records >= kRecordsPerLargePage || if_long.owns_lock();
   // On AWS, an empty page may come before further records.
-  empty_pages_ = records == 0 ? std::min(empty_pages_ + 1, kEmptyPagesOfAnIdleShard) : 0;
-  if (empty_pages_ == kEmptyPagesOfAnIdleShard) read_until_us_ = asked_us;
+  empty_pages_ = records == 0 ? std::min(empty_pages_ + 1, kEmptyPagesPerIdleShard) : 0;
+  if (empty_pages_ == kEmptyPagesPerIdleShard) read_until_us_ = asked_us;
   if (records > 0) {
     read_until_us_ = CreationOfRecord(page->records.back());
     read_ = {ShardPosition::Kind::kAfter, SequenceOfRecord(page->records.back())};

@@ -8,7 +8,7 @@
 
 namespace dynamo::ctl {
 
-inline constexpr size_t kItemsOfABatch = 25, kBytesOfABatch = 512u << 10, kKeysOfABatch = 100;
+inline constexpr size_t kItemsPerBatch = 25, kBytesOfABatch = 512u << 10, kKeysPerBatch = 100;
 
 struct ItemChange {
   boost::json::value item;  // Or the key of a deleted item.
@@ -42,7 +42,7 @@ size_t PrepareForBatch(ItemChange* change);
 // One BatchWriteItem, which removes from `batch` what is written. kOverloaded: some is left. Otherwise as SendOnce.
 Status WriteBatchOnce(TableClient* client, const TableKey& key, ItemChanges* batch);
 
-// Passes on the items of up to kKeysOfABatch different keys, by consistent reads. `long_answers`: as in SendOnce.
+// Passes on the items of up to kKeysPerBatch different keys, by consistent reads. `long_answers`: as in SendOnce.
 Status ReadBatch(TableClient* client, Retries* retries, boost::json::array keys, std::mutex* long_answers,
                  const std::function<void(boost::json::value)>& take);
 

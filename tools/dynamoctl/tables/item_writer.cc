@@ -37,7 +37,7 @@ Status ItemWriter::Add(ItemChange change, double share) {
   progress_.Step(share);
   batch_bytes_ += PrepareForBatch(&change);
   batch_.push_back(std::move(change));
-  if (batch_.size() == kItemsOfABatch || batch_bytes_ >= kBytesOfABatch) Flush();
+  if (batch_.size() == kItemsPerBatch || batch_bytes_ >= kBytesOfABatch) Flush();
   return state_;
 }
 

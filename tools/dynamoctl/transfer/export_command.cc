@@ -306,7 +306,7 @@ void AddExportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
       AddRetryOption(command, &arguments->retry_seconds, "How long to retry while the node does not respond");
   command->callback([=] {
     arguments->names_port = command->count("--dynamodb-port") > 0;
-    if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsOfAMove;
+    if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsPerMove;
     *chosen = [=] { return Export(*settings, *arguments); };
   });
 }

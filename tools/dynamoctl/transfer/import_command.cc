@@ -509,7 +509,7 @@ void AddImportCommand(CLI::App& app, const Settings* settings, Chosen* chosen) {
       AddRetryOption(command, &arguments->retry_seconds, "How long to retry while a node does not respond");
   command->callback([=] {
     if (!arguments->follow_from.empty()) arguments->follows = true;
-    if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsOfAMove;
+    if (arguments->follows && retry->count() == 0) arguments->retry_seconds = kRetrySecondsPerMove;
     *chosen = [=] { return Import(*settings, *arguments); };
   });
 }

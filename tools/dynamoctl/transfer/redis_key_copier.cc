@@ -18,7 +18,7 @@ namespace dynamo::ctl {
 namespace {
 
 // Of the values that one copier holds at a time.
-constexpr size_t kBytesOfAConnection = size_t{1} << 20;
+constexpr size_t kConnectionBytes = size_t{1} << 20;
 constexpr size_t kBytesBesideAnElement = 128;
 // Two imports find a slightly different time for the expiry of a key.
 constexpr int64_t kSameExpiryMs = 2000;
@@ -34,10 +34,9 @@ Status CheckFitsConsistentDatabase(const ImportedKey& key) {
   // kUnfinishedMark is an element, too.
   const size_t elements = key.value.items.size() / key.kind->words + 1;
   bytes += std::string_view(kUnfinishedMark).size() + 1;
-  const size_t bytes_max =
-      std::min<size_t>(consistent::kValueBytesMax,
-                       redis::kWholeKeyBytesMax -
-                           redis::kBytesOfAWholeElement * std::min<size_t>(elements, redis::kConsistentElementsMax));
+  const size_t bytes_max = std::min<size_t>(
+      consistent::kValueBytesMax,
+      redis::kWholeKeyBytesMax - redis::kWholeElementBytes * std::min<size_t>(elements, redis::kConsistentElementsMax));
   if (elements <= redis::kConsistentElementsMax && bytes <= bytes_max) return {};
   return Fail(Errc::kConflict,
               fmt::format("not imported: a consistent database needs fewer than {} elements and {} bytes",
@@ -145,7 +144,7 @@ void NoteSize(int64_t bytes, int64_t elements, ImportedKey* key) {
   constexpr int64_t kPageBytes = 512 << 10, kPageElementsMax = 5000;
   key->bytes =
       static_cast<size_t>(std::clamp<int64_t>(bytes, 0, kBytesOfAllCopiers) + elements * kBytesBesideAnElement);
-  if (key->kind->count.empty() || key->bytes <= kBytesOfAConnection) return;
+  if (key->kind->count.empty() || key->bytes <= kConnectionBytes) return;
   const int64_t of_one = std::max<int64_t>(bytes / std::max<int64_t>(elements, 1), 1);
   key->page_elements = static_cast<size_t>(std::clamp<int64_t>(kPageBytes / of_one, 1, kPageElementsMax));
   key->page_bytes = static_cast<size_t>(std::max(kPageBytes, of_one));
@@ -176,7 +175,7 @@ Status KeyCopier::Copy(int database, std::span<ImportedKey> keys) {
   if (Status read = ReadSizes(OpenKeys(keys)); !read) return read;
   while (!keys.empty()) {
     size_t count = 1, bytes = keys.front().bytes;
-    while (count < keys.size() && bytes + keys[count].bytes <= kBytesOfAConnection) bytes += keys[count++].bytes;
+    while (count < keys.size() && bytes + keys[count].bytes <= kConnectionBytes) bytes += keys[count++].bytes;
     const ByteGate::Pass pass(&gates_->values, bytes);
     const Status copied = CopyValues(keys.first(count));
     for (ImportedKey& key : keys.first(count)) std::exchange(key.value, {});
@@ -264,14 +263,14 @@ Status KeyCopier::AddSizesInStore(const std::vector<ImportedKey*>& keys) {
 Status KeyCopier::ReadValues(const std::vector<ImportedKey*>& keys) {
   const auto began = ImportNow();
   std::vector<ImportedKey*> left = keys;
-  for (int reads = 0; reads < kReadsOfAKeyMax && !left.empty(); ++reads) {
+  for (int reads = 0; reads < kReadsPerKeyMax && !left.empty(); ++reads) {
     auto changed = ReadValuesOnce(left);
     if (!changed) return Fail(changed.error());
     left = *std::move(changed);
   }
   for (ImportedKey* key : left)
     key->End(ImportedKey::Fate::kFailed,
-             fmt::format("clients have changed its expiry during each of {} reads", kReadsOfAKeyMax));
+             fmt::format("clients have changed its expiry during each of {} reads", kReadsPerKeyMax));
   return CorrectLateExpiries(keys, ImportNow() - began);
 }
 
@@ -357,8 +356,8 @@ Status KeyCopier::FindFieldsThatExpire(const std::vector<ImportedKey*>& keys) {
       if (!key->open() || std::ranges::count(*gone, true) == 0) break;
       // Such a field may have expired, and would stay in the store for good. Or a client has put another in its place.
       DropElements(*key->kind, *gone, &key->value);
-      if (!key->value.items.empty() && (reads == kReadsOfAKeyMax || key->page_elements != 0)) break;
-      if (reads == kReadsOfAKeyMax) {
+      if (!key->value.items.empty() && (reads == kReadsPerKeyMax || key->page_elements != 0)) break;
+      if (reads == kReadsPerKeyMax) {
         key->End(ImportedKey::Fate::kFailed,
                  fmt::format("clients have replaced all its fields during {} reads", reads));
       } else if (Status read = ReadValues({key}); !read) {

@@ -48,7 +48,7 @@ Result<std::vector<RedisReply>> SharedSource::Run(int database, const std::vecto
 
 Result<std::optional<RedisReply>> SharedSource::ReadInPages(int database, const KindOfValue& kind,
                                                             const std::string& key, size_t elements) {
-  for (int scans = 0; scans < kReadsOfAKeyMax; ++scans) {
+  for (int scans = 0; scans < kReadsPerKeyMax; ++scans) {
     bool ends_empty = false;
     auto value = Scan(database, kind, key, elements, &ends_empty);
     if (!value || !*value || !ends_empty) return value;
@@ -61,7 +61,7 @@ Result<std::optional<RedisReply>> SharedSource::ReadInPages(int database, const 
     if (std::cmp_greater_equal((**value).items.size() / kind.words, now.number)) return value;
   }
   return RedisReply{.kind = RedisReply::Kind::kError,
-                    .text = fmt::format("clients have removed the key during each of {} reads", kReadsOfAKeyMax),
+                    .text = fmt::format("clients have removed the key during each of {} reads", kReadsPerKeyMax),
                     .items = {}};
 }
 
@@ -89,7 +89,7 @@ Result<std::optional<RedisReply>> SharedSource::ReadByFields(int database, const
   std::map<std::string, RedisReply> fields;
   // A field is also missing for the moment in which a client replaces the whole hash.
   bool missed = true;
-  for (int passes = 0; missed && passes < kReadsOfAKeyMax; ++passes) {
+  for (int passes = 0; missed && passes < kReadsPerKeyMax; ++passes) {
     auto names = Run(database, {{"HKEYS", key}});
     if (!names) return Fail(names.error());
     if (names->front().kind != RedisReply::Kind::kArray) return std::nullopt;

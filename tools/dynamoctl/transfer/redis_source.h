@@ -20,7 +20,7 @@ namespace dynamo::ctl {
 std::string FieldOfInfo(std::string_view info, std::string_view name);
 
 // Of a key that clients of the source change while it is read.
-inline constexpr int kReadsOfAKeyMax = 10;
+inline constexpr int kReadsPerKeyMax = 10;
 
 // A replica that is cut off from its master answers with old keys, or with none.
 enum class SourceLink : uint8_t { kSound, kReplicaIsCutOff, kReplicaDoesNotTell };

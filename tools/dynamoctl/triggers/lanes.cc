@@ -11,11 +11,11 @@ namespace {
 constexpr size_t kBufferedBytesMax = 64u << 20;
 constexpr size_t kLanesOfAllShardsMax = 1024;
 // With the share of its shard's reader.
-constexpr size_t kDescriptorsOfALane = 10;
+constexpr size_t kDescriptorsPerLane = 10;
 
 size_t LanesOfAShard(const TriggerRules& rules, const StreamListing& stream) {
   const auto open = static_cast<size_t>(std::ranges::count(stream.shards, false, &ListedShard::is_closed));
-  const size_t of_all_shards = std::min<size_t>(kLanesOfAllShardsMax, DescriptorLimit() / kDescriptorsOfALane);
+  const size_t of_all_shards = std::min<size_t>(kLanesOfAllShardsMax, DescriptorLimit() / kDescriptorsPerLane);
   return std::clamp<size_t>(of_all_shards / std::max<size_t>(open, 1), 1, rules.lanes);
 }
 

@@ -14,7 +14,7 @@ namespace {
 // For each bucket: the id, the bytes of its entries before compression, and the bytes of its blobs.
 constexpr char kBucketSizesProperty[] = "dynamo.bucket_sizes";
 // The properties of all tables stay in memory.
-constexpr size_t kBucketsOfATableMax = 128;
+constexpr size_t kBucketsPerTableMax = 128;
 // A name follows the position of an object, or kNamesPrefix and the prefix of a key index.
 constexpr size_t kNameInKeyAt = 16;
 // RocksDB counts the sequence number as a part of the key.
@@ -49,7 +49,7 @@ class BucketSizesCollector final : public rocksdb::TablePropertiesCollector {
     std::ranges::sort(largest, std::greater(),
                       [](const auto& bucket) { return bucket.second.entry_bytes + bucket.second.blob_bytes; });
     Size others;
-    for (; largest.size() > kBucketsOfATableMax; largest.pop_back()) {
+    for (; largest.size() > kBucketsPerTableMax; largest.pop_back()) {
       others.entry_bytes += largest.back().second.entry_bytes;
       others.blob_bytes += largest.back().second.blob_bytes;
     }

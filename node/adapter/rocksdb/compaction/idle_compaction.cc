@@ -41,11 +41,11 @@ std::optional<IdleCompaction::Step> IdleCompaction::Next(Clock::time_point now) 
 
 void IdleCompaction::ObserveWrites(Clock::time_point now) {
   constexpr std::chrono::seconds kWindow{5};
-  constexpr uint64_t kIdleRecordsOfAWindow = 2500;
+  constexpr uint64_t kIdleRecordsPerWindow = 2500;
   const auto windows = static_cast<uint64_t>((now - observed_) / kWindow);
   if (windows == 0) return;
   const uint64_t sequence = db_->GetLatestSequenceNumber();
-  is_idle_ = sequence - std::exchange(last_sequence_, sequence) < windows * kIdleRecordsOfAWindow;
+  is_idle_ = sequence - std::exchange(last_sequence_, sequence) < windows * kIdleRecordsPerWindow;
   observed_ = now;
 }
 
@@ -76,7 +76,7 @@ void IdleCompaction::PlanStepsOf(rocksdb::ColumnFamilyHandle* family) {
   uint64_t bytes = 0;
   for (const rocksdb::SstFileMetaData& table : files.levels.back().files) {
     bytes += table.size;
-    if (bytes < kBytesOfAManualCompaction) continue;
+    if (bytes < kManualCompactionBytes) continue;
     steps_.push_back({family, std::exchange(begin, table.largestkey + '\0'), table.largestkey});
     bytes = 0;
   }

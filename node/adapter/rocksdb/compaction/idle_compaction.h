@@ -15,7 +15,7 @@
 namespace dynamo {
 
 // Of its tables. A compaction of a range should not be much smaller than the first level, which it may have to rewrite.
-inline constexpr uint64_t kBytesOfAManualCompaction = 256u << 20;
+inline constexpr uint64_t kManualCompactionBytes = 256u << 20;
 
 // For one thread, except for OnDeleted and OnDropped.
 class IdleCompaction {

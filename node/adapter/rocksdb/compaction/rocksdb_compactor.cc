@@ -122,7 +122,7 @@ std::vector<RocksdbCompactor::Range> RocksdbCompactor::StepsFor(const Ranges& ra
   for (const auto& [name, range] : ranges) {
     if (!IsMostlyDeleted(range)) continue;
     const bool follows = !steps.empty() && steps.back().family == range.family;
-    if (follows && TableBytesOf({range.family, steps.back().begin, range.end}) <= kBytesOfAManualCompaction) {
+    if (follows && TableBytesOf({range.family, steps.back().begin, range.end}) <= kManualCompactionBytes) {
       steps.back().end = std::max(steps.back().end, range.end);
     } else {
       steps.push_back(range);

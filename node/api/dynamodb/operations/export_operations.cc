@@ -23,11 +23,11 @@ Result<std::string> DestinationOf(const Request& request) {
 }
 
 Result<StorageTerms> StorageTermsOf(const Request& request) {
-  constexpr size_t kDigitsOfAnAccount = 12;
+  constexpr size_t kDigitsPerAccount = 12;
   const std::string_view algorithm = request["S3SseAlgorithm"].text(), key = request["S3SseKmsKeyId"].text();
   const std::string_view owner = request["S3BucketOwner"].text();
   if (request["S3BucketOwner"] &&
-      (owner.size() != kDigitsOfAnAccount || owner.find_first_not_of("0123456789") != owner.npos))
+      (owner.size() != kDigitsPerAccount || owner.find_first_not_of("0123456789") != owner.npos))
     return InvalidValues("S3BucketOwner must be the 12 digits of an account");
   if (!key.empty() && algorithm != "KMS") return InvalidValues("S3SseKmsKeyId needs the S3SseAlgorithm KMS");
   if (std::ranges::any_of(key, [](char c) { return c <= ' ' || c > '~'; }))

@@ -44,10 +44,10 @@ Status HoldStatement(Request* request, const Statement& statement) {
 
 // To read or to plan it may take milliseconds.
 bool IsLong(const Statement& statement) {
-  constexpr size_t kBytesOfAnInstruction = 32;
+  constexpr size_t kInstructionBytes = 32;
   size_t bytes = statement.item.size();
   for (const table::Expression* each : {&statement.where, &statement.update}) {
-    bytes += kBytesOfAnInstruction * each->code.size();
+    bytes += kInstructionBytes * each->code.size();
     for (const table::OwnedValue& constant : each->constants) bytes += constant.payload.size();
   }
   return bytes > kShortStatementBytes;
@@ -117,7 +117,7 @@ Async<Result<table::TableGet>> PlanGet(Request* request, const Statement* select
 // `work`: of all statements of the request, which run in one turn.
 Status SelectFrom(const Statement& select, std::optional<table::Item>* item, uint64_t* work) {
   if (!*item) return {};
-  if (*work > 4 * table::kWorkOfAnItemMax) return Fail(table::TooMuchWork());
+  if (*work > 4 * table::kItemWorkMax) return Fail(table::TooMuchWork());
   return Holds(select.where, **item, work).map([&](bool holds) {
     *item = holds ? std::optional(RowOf(select, **item)) : std::nullopt;
   });
@@ -221,8 +221,7 @@ Async<std::string> RunInBatch(Request* batch, Parameter given, Result<Statement>
     totals->answer_bytes += bytes;
   }
   // Large items are written in different turns.
-  for (size_t turns = totals->answer_bytes / table::kWorkOfATurn; turns > 0; --turns)
-    co_await batch->env->scope->Yield();
+  for (size_t turns = totals->answer_bytes / table::kTurnWork; turns > 0; --turns) co_await batch->env->scope->Yield();
   std::string out = "{";
   if (!item) *Member("Error", &out) += ReasonJson(item.error());
   if (item && *item) WriteItemJson(**item, Member("Item", &out));
@@ -262,9 +261,9 @@ Result<table::PageRequest> PlanSelect(const Request& request, const table::Schem
 // Reads ranges until the page is full. Leaves `place`, which outlives the call, at what follows.
 Async<Result<table::ItemPage>> ReadRanges(Request* request, table::TablePtr table, table::PageRequest plan,
                                           std::span<const table::Range> ranges, SelectPlace* place) {
-  constexpr size_t kBytesOfAReadUnit = 4096;
+  constexpr size_t kBytesPerReadUnit = 4096;
   table::ItemPage all;
-  for (; place->range < ranges.size() && plan.size_max > 0 && all.selected.work < table::kWorkOfAPageMax;
+  for (; place->range < ranges.size() && plan.size_max > 0 && all.selected.work < table::kPageWorkMax;
        *place = {place->range + 1}) {
     plan.range = ranges[place->range];
     if (!place->after.empty()) plan.range.KeepAfter(place->after);
@@ -282,7 +281,7 @@ Async<Result<table::ItemPage>> ReadRanges(Request* request, table::TablePtr tabl
       break;
     }
     plan.limit -= page->selected.scanned;
-    plan.size_max -= std::min(plan.size_max, page->selected.size + kBytesOfAReadUnit * page->item_units);
+    plan.size_max -= std::min(plan.size_max, page->selected.size + kBytesPerReadUnit * page->item_units);
   }
   co_return all;
 }
@@ -336,7 +335,7 @@ Async<Answer> SelectPage(Request* request, Statement select) {
     const size_t before = out.size();
     WriteItemJson(RowOf(select, item.value.payload), Next(&out));
     work += out.size() - before + select.columns.size() * item.value.payload.size();
-    if (work < table::kWorkOfATurn) continue;
+    if (work < table::kTurnWork) continue;
     work = 0;
     co_await request->env->scope->Yield();
   }

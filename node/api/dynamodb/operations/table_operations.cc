@@ -253,9 +253,9 @@ Async<Answer> DescribeLimits(Request* /*request*/) {
 }
 
 Async<Answer> DescribeEndpoints(Request* request) {
-  constexpr int kMinutesOfADay = 1440;
+  constexpr int kMinutesPerDay = 1440;
   co_return Wrapped("Endpoints", json::array(1, json::object{{"Address", request->caller->host},
-                                                             {"CachePeriodInMinutes", kMinutesOfADay}}));
+                                                             {"CachePeriodInMinutes", kMinutesPerDay}}));
 }
 
 }  // namespace dynamo::dynamodb

@@ -12,16 +12,16 @@
 namespace dynamo::dynamodb {
 namespace {
 
-constexpr WallMicros kMicrosOfAMillisecond = 1000;
+constexpr WallMicros kMicrosPerMillisecond = 1000;
 
-std::string TextOfTime(WallMicros time) { return admin::MomentText(time / kMicrosOfAMillisecond); }
+std::string TextOfTime(WallMicros time) { return admin::MomentText(time / kMicrosPerMillisecond); }
 
 admin::Export ExportForAdmin(const TableExport& state) {
   constexpr const char* kStates[] = {"running", "done", "failed"};
   return {state.id,
           kStates[static_cast<size_t>(std::min(state.state, TableExport::State::kFailed))],
           state.order.url + '/' + state.folder(),
-          state.order.time_us / kMicrosOfAMillisecond,
+          state.order.time_us / kMicrosPerMillisecond,
           state.items,
           state.failure};
 }
@@ -31,7 +31,7 @@ Status CheckLogHas(const LogStatus& log, const table::Definition& table, WallMic
   if (time > now) return Invalid("{} is in the future", TextOfTime(time));
   const WallMicros created = std::max(table.created_us, table.schema.created.value_or(0));
   if (time < created && time != now)
-    return Invalid("table {} has existed only since {}", table.name, TextOfTime(created + kMicrosOfAMillisecond - 1));
+    return Invalid("table {} has existed only since {}", table.name, TextOfTime(created + kMicrosPerMillisecond - 1));
   const auto has_time = [time](const LogInterval& part) { return part.earliest_us <= time && time <= part.latest_us; };
   if (std::ranges::any_of(log.window, has_time)) return {};
   if (Status current = CheckLog(log); !current) return Invalid("{}", current.error().message);
@@ -53,14 +53,14 @@ ExportOrder OrderOfExport(const Request& request, const table::Definition& table
                     request.ArnOf(table.name),
                     UuidOf(table.schema.id),
                     std::string(WithoutEndSlashes(url))};
-  order.time_us = (request.now() / kMicrosOfAMillisecond + 1) * kMicrosOfAMillisecond;
+  order.time_us = (request.now() / kMicrosPerMillisecond + 1) * kMicrosPerMillisecond;
   // Without the TTL, which may be younger than the export's time, and would delete the imported items.
   order.definition = json::serialize(json::object{{"Table", DescriptionOf(request, table)}});
   return order;
 }
 
 Async<Result<admin::Export>> ExportAsAdministrator(const ApiEnv* env, admin::ExportOrder wanted) {
-  constexpr uint64_t kMillisMax = UINT64_MAX / kMicrosOfAMillisecond;
+  constexpr uint64_t kMillisMax = UINT64_MAX / kMicrosPerMillisecond;
   if (wanted.at_ms > kMillisMax || wanted.from_ms > kMillisMax) co_return Invalid("a time is too large");
   if (!table::IsValidName(wanted.table)) co_return Invalid("'table' must be the name of a table");
   if (!wanted.url.starts_with("s3://") && !wanted.url.starts_with("file:///"))
@@ -80,10 +80,10 @@ Async<Result<admin::Export>> ExportAsAdministrator(const ApiEnv* env, admin::Exp
   const Caller administrator;
   ExportOrder order = OrderOfExport(Request(env, env->tables, &administrator, "", {}), definition, wanted.url);
   const WallMicros now = order.time_us;
-  if (wanted.at_ms != 0) order.time_us = wanted.at_ms * kMicrosOfAMillisecond;
+  if (wanted.at_ms != 0) order.time_us = wanted.at_ms * kMicrosPerMillisecond;
   if (Status has = CheckLogHas(*log, definition, order.time_us, now); !has) co_return Fail(std::move(has.error()));
   if (wanted.from_ms != 0) {
-    order.from_us = wanted.from_ms * kMicrosOfAMillisecond;
+    order.from_us = wanted.from_ms * kMicrosPerMillisecond;
     order.has_old_images = true;
     order.definition.clear();
     if (order.from_us >= order.time_us || order.time_us - order.from_us > kIncrementMicrosMax)

@@ -9,7 +9,7 @@
 namespace dynamo::dynamodb {
 namespace {
 
-constexpr WallMicros kMicrosOfASecond = 1'000'000, kMicrosOfADay = 86'400 * kMicrosOfASecond;
+constexpr WallMicros kMicrosOfASecond = 1'000'000, kMicrosPerDay = 86'400 * kMicrosOfASecond;
 // A log that is further behind may never reach a time that it still lacks.
 constexpr Duration kUsualLagMax = std::chrono::minutes(1);
 
@@ -44,7 +44,7 @@ std::optional<RecoveryWindow> RecoveryWindowOf(uint64_t table_id, Parameter sett
   const WallMicros present = PresentOf(log), latest = SecondAtOrBefore(LatestTimeOf(log));
   const WallMicros earliest =
       SecondAtOrAfter(std::max({log.window.back().earliest_us, static_cast<WallMicros>(recovery["Since"].number()),
-                                present - std::min(present, days * kMicrosOfADay)}));
+                                present - std::min(present, days * kMicrosPerDay)}));
   return RecoveryWindow{days, earliest, std::max(earliest, latest)};
 }
 

@@ -42,7 +42,7 @@ constexpr size_t kMatchBytesMax = 256;
 // Up to this limit a hash or set is shown by one page of a scan.
 constexpr size_t kScannedFieldsMax = 1000;
 // And of a string so many bytes.
-constexpr int64_t kStringBytesOfAPage = 256 << 10;
+constexpr int64_t kPageStringBytes = 256 << 10;
 // A read of an object has a context and quorums, but takes no room of the memory budget.
 constexpr size_t kBytesReadAsAnObjectMax = 128u << 10;
 // With stamps and siblings.
@@ -89,7 +89,7 @@ std::vector<redis::Command> CommandsThatShow(std::string_view kind, size_t limit
   if (limit > kScannedFieldsMax) {
     commands.push_back({string ? "get" : hash ? "hgetall" : "smembers", ""});
   } else if (string) {
-    commands.push_back({"getrange", "", "0", std::to_string(kStringBytesOfAPage - 1)});
+    commands.push_back({"getrange", "", "0", std::to_string(kPageStringBytes - 1)});
   } else {
     commands.push_back({hash ? "hscan" : "sscan", "", "0", "count", std::to_string(std::max<size_t>(limit, 1))});
   }

@@ -208,7 +208,7 @@ Async<> ServePb(std::shared_ptr<Connection> connection, ApiEnv env) {
       co_await room.Await(connection->stream().get_executor(), *length);
       connection->SetDeadline(env.limits.transfer_timeout);
     } else if (*length > Connection::kUncountedBytesMax &&
-               !co_await connection->AwaitMemory(Connection::kCopiesOfARequest * *length)) {
+               !co_await connection->AwaitMemory(Connection::kCopiesPerRequest * *length)) {
       co_return co_await RespondAndClose(std::move(connection), kTooManyBodies, env.limits);
     }
     if (room.refused() || (!reader.Has(*length) && !co_await reader.Need(*length, &room))) {

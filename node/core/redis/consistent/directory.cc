@@ -16,8 +16,8 @@ namespace {
 constexpr uint8_t kPartFormat = 1;
 
 // A step with a part and its directory stays small enough to share its message with other steps.
-constexpr size_t kFieldsOfAPartMax = 128, kBytesOfAPartMax = 8u << 10;
-constexpr size_t kPartsOfAPageMax = 64;
+constexpr size_t kFieldsPerPartMax = 128, kBytesOfAPartMax = 8u << 10;
+constexpr size_t kPartsPerPageMax = 64;
 
 struct PlacedField {
   uint32_t position = 0;
@@ -33,7 +33,7 @@ std::vector<size_t> AllPlacesOf(const Directory& directory) {
 void ChoosePage(const Directory& directory, const FieldsNeeded::Page& wanted, ChosenParts* chosen) {
   const auto begin = static_cast<uint32_t>(wanted.cursor < kFieldPositions ? wanted.cursor : 0);
   const size_t first = directory.PlaceOf(begin);
-  const size_t end = std::min(directory.parts.size(), first + kPartsOfAPageMax);
+  const size_t end = std::min(directory.parts.size(), first + kPartsPerPageMax);
   size_t place = first;
   for (uint64_t fields = 0; place < end && fields < wanted.count; ++place) {
     fields += directory.parts[place].count;
@@ -82,7 +82,7 @@ std::vector<PlacedField> DecodePart(std::string_view encoded) {
 bool FitsIntoAPart(std::span<const PlacedField> fields) {
   size_t bytes = 0;
   for (const PlacedField& field : fields) bytes += field.name.size() + field.value.size();
-  return fields.size() <= kFieldsOfAPartMax && bytes <= kBytesOfAPartMax;
+  return fields.size() <= kFieldsPerPartMax && bytes <= kBytesOfAPartMax;
 }
 
 // Halves the fields until they fit. `spare_parts`: by how many parts the directory may still grow.

@@ -17,6 +17,6 @@ inline constexpr size_t kConsistentNameBytesMax = 1u << 20;
 
 // A restore or an import writes a hash or set as one object, in which each element takes further bytes.
 inline constexpr uint64_t kWholeKeyBytesMax = (8u << 20) + (768u << 10);
-inline constexpr uint64_t kBytesOfAWholeElement = 12;
+inline constexpr uint64_t kWholeElementBytes = 12;
 
 }  // namespace dynamo::redis

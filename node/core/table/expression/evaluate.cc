@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kComputedBytesMax = 12 * kItemSizeMax;
 
 // PathFinder searches only small containers element by element.
-constexpr size_t kWorkOfAPathStepMax = 256, kWorkOfAnIndexedElement = 16;
+constexpr size_t kPathStepWorkMax = 256, kIndexedElementWork = 16;
 
 Error UpdateTooLarge() { return {Errc::kInvalidArgument, "Item size to update has exceeded the maximum allowed size"}; }
 
@@ -81,7 +81,7 @@ class Machine {
     stack_.reserve(4);
     for (const auto& [op, argument] : expression.code) {
       if (op == Op::kPath && argument < expression.paths.size()) {
-        work_ += expression.paths[argument].size() * std::min(item.size() / 8, kWorkOfAPathStepMax);
+        work_ += expression.paths[argument].size() * std::min(item.size() / 8, kPathStepWorkMax);
         stack_.push_back({finder_.Find(expression.paths[argument]), &expression.paths[argument]});
       } else if (op == Op::kConstant && argument < expression.constants.size()) {
         stack_.push_back({Value(expression.constants[argument])});
@@ -97,7 +97,7 @@ class Machine {
   Result<bool> holds() const {
     return status_.map([this] { return stack_.size() == 1 && stack_.back().value == Truth(true); });
   }
-  uint64_t work() const { return work_ + kWorkOfAnIndexedElement * finder_.indexed_elements(); }
+  uint64_t work() const { return work_ + kIndexedElementWork * finder_.indexed_elements(); }
   // Valid as long as the machine is.
   Result<std::vector<Edit>> TakeEdits() {
     return status_.map([this] { return std::move(edits_); });
@@ -108,7 +108,7 @@ class Machine {
     const std::span<const Operand> operands = std::span(stack_).last(count);
     const Operand first = operands.front();
     work_ += count + (first.value ? WorkOf(op, *first.value, count) : 0);
-    if (work_ > kWorkOfAnItemMax) Refuse(TooMuchWork());
+    if (work_ > kItemWorkMax) Refuse(TooMuchWork());
     const std::optional<Value> result =
         op >= Op::kEqual && op < Op::kSet ? Truth(Test(op, operands)) : Compute(op, first.value, operands.back().value);
     stack_.resize(stack_.size() - count);
@@ -210,12 +210,12 @@ Error TooMuchWork() {
 
 size_t SearchesIn(const Expression& condition) {
   // A later element of a list makes PathFinder index the whole list.
-  constexpr size_t kSearchesOfAnIndex = 4;
+  constexpr size_t kSearchesPerIndex = 4;
   size_t indexed = 0;
   for (const Path& path : condition.paths) {
     for (const PathStep& step : path) indexed += step.index >= PathFinder::kSearchedElementsMax ? 1 : 0;
   }
-  return indexed * kSearchesOfAnIndex +
+  return indexed * kSearchesPerIndex +
          static_cast<size_t>(std::ranges::count_if(
              condition.code, [](Op op) { return op == Op::kSize || op == Op::kContains; }, &Instruction::op));
 }

@@ -16,7 +16,7 @@ SendProgress::Action SendProgress::Next(TimePoint now, bool has_page) const {
 
 void SendProgress::Hold() { state_ = has_failed() ? State::kBackingOff : State::kDraining; }
 
-void SendProgress::OnTermBegun(const std::optional<Mark>& cursor) {
+void SendProgress::OnTermBegun(const std::optional<ReplicationProgress>& cursor) {
   answered_ = cursor;
   opens_term_ = true;
   Hold();
@@ -31,11 +31,11 @@ void SendProgress::Resume() {
 
 bool SendProgress::TakeProbe() { return std::exchange(wants_probe_, false); }
 
-void SendProgress::OnSent(const Mark& mark, bool has_page) {
+void SendProgress::OnSent(const ReplicationProgress& progress, bool has_page) {
   DYNAMO_CHECK(!is_held());  // Rule G7.
   const bool travels_alone = has_page || has_failed() || !known_ || keys_max_ == 1;
   if (travels_alone) Hold();
-  known_ = mark;
+  known_ = progress;
   ++in_flight_;
 }
 
@@ -44,12 +44,12 @@ void SendProgress::OnReturned() {
   --in_flight_;
 }
 
-void SendProgress::OnAccepted(const Mark& mark, uint64_t outbox_end) {
+void SendProgress::OnAccepted(const ReplicationProgress& progress, uint64_t outbox_end) {
   const bool was_failing = has_failed();
   state_ = is_held() ? State::kDraining : State::kStreaming;
   opens_term_ = false;
   // An empty batch does not show that the receiver takes items again.
-  if (was_failing && (HasNews(outbox_end) || !mark.walk.empty())) return;
+  if (was_failing && (HasNews(outbox_end) || !progress.backfill.empty())) return;
   keys_max_ = std::min(2 * keys_max_, Batch::kKeysMax);
   backoff_.Reset();
   error_.clear();

@@ -1,4 +1,4 @@
-// Decides when a partition of a global table sends its next batch to one other replica, and which mark that batch
+// Decides when a partition of a global table sends its next batch to one other replica, and which progress that batch
 // continues (rule G7). BatchSender does the I/O.
 //
 //                 Resume      OnSent             OnAccepted  OnRefused, OnTermBegun  OnFailure
@@ -31,18 +31,18 @@ class SendProgress {
   };
   enum class Action { kAwaitAnswer, kPause, kSend };
 
-  // kPause lasts until retry_at(). `has_page`: the next batch would have a page of a walk.
+  // kPause lasts until retry_at(). `has_page`: the next batch would have a page of a backfill.
   Action Next(TimePoint now, bool has_page) const;
 
-  void OnTermBegun(const std::optional<Mark>& cursor);
+  void OnTermBegun(const std::optional<ReplicationProgress>& cursor);
   // Follows Action::kSend, before the batch is read.
   void Resume();
-  // Requires !is_held(). The batch travels alone if it has a page, continues no mark, or may have only one key.
-  void OnSent(const Mark& mark, bool has_page);
+  // Requires !is_held(). The batch travels alone if it has a page, continues no progress, or may have only one key.
+  void OnSent(const ReplicationProgress& progress, bool has_page);
   // Once for each OnSent, also if the answer is out of date.
   void OnReturned();
-  // `mark`: that of the batch.
-  void OnAccepted(const Mark& mark, uint64_t outbox_end);
+  // `progress`: that of the batch.
+  void OnAccepted(const ReplicationProgress& progress, uint64_t outbox_end);
   void OnRefused();
   // kTooLarge counts as a refusal as long as the batches can shrink.
   void OnFailure(const Error& error, TimePoint now);
@@ -51,7 +51,7 @@ class SendProgress {
   void RequestProbe() { wants_probe_ = true; }
   // Returns whether a probe was requested, and ends the request.
   bool TakeProbe();
-  void set_answered(const std::optional<Mark>& mark) { answered_ = mark; }
+  void set_answered(const std::optional<ReplicationProgress>& progress) { answered_ = progress; }
 
   State state() const { return state_; }
   // A batch that was read before must not be sent.
@@ -59,11 +59,11 @@ class SendProgress {
   // Batches are empty until one is accepted.
   bool has_failed() const { return state_ == State::kBackingOff || state_ == State::kProbing; }
   bool HasNews(uint64_t outbox_end) const { return wants_probe_ || !known_ || known_->through < outbox_end; }
-  bool is_walking() const { return known_ && !known_->walk.empty(); }
+  bool is_walking() const { return known_ && !known_->backfill.empty(); }
   // The next batch continues it.
-  const std::optional<Mark>& known() const { return known_; }
+  const std::optional<ReplicationProgress>& known() const { return known_; }
   // The receiver's last answer.
-  const std::optional<Mark>& answered() const { return answered_; }
+  const std::optional<ReplicationProgress>& answered() const { return answered_; }
   // No batch of this term has been accepted.
   bool opens_term() const { return opens_term_; }
   size_t in_flight() const { return in_flight_; }
@@ -75,7 +75,7 @@ class SendProgress {
   void Hold();
 
   State state_ = State::kStreaming;
-  std::optional<Mark> known_, answered_;
+  std::optional<ReplicationProgress> known_, answered_;
   bool wants_probe_ = false, opens_term_ = false;
   size_t in_flight_ = 0, keys_max_ = Batch::kKeysMax;
   TimePoint retry_at_{};

@@ -112,7 +112,7 @@ Async<Result<FetchReply>> CrdtRequests::ReadValue(KeyPtr key, ReadOptions option
   const Result<BucketProperties> properties = router_->PropertiesOf(key->key.type, key->key.bucket);
   if (!properties) co_return Fail(properties.error());
   if (Status fits = CheckHoldsDatatype(key->key, *properties); !fits) co_return Fail(std::move(fits.error()));
-  ValueRoom::Share share;
+  MemoryQuota::Share share;
   Result<ReadState> found = co_await ReadInRoom(shard_, key, *properties, options, deadline, &share);
   if (!found) co_return Fail(std::move(found.error()));
   FetchReply reply{*properties->datatype, std::nullopt, {}, std::move(found->participants)};

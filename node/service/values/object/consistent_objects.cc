@@ -177,7 +177,7 @@ Result<GetReply> ConsistentObjects::ReplyOf(const PlacedKey& key, const consiste
 }
 
 Async<Result<GetReply>> ConsistentObjects::Get(KeyPtr key, ReadOptions options, TimePoint deadline) {
-  ValueRoom::Share room;
+  MemoryQuota::Share room;
   // A value that grows a little meanwhile needs no further read.
   co_return co_await WithRoom(&shard_->memory.answers, &room, deadline,
                               [&] { return GetWithin(key, options, room.bytes() + room.bytes() / 2, deadline); });

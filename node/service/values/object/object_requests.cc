@@ -57,7 +57,7 @@ Async<Result<GetReply>> ObjectRequests::Read(KeyPtr key, ReadOptions options, Ti
 Async<Result<GetReply>> ObjectRequests::ReadObject(KeyPtr key, BucketProperties properties, ReadOptions options,
                                                    TimePoint deadline) {
   if (Status fits = CheckHoldsObjects(key->key, properties); !fits) co_return Fail(std::move(fits.error()));
-  ValueRoom::Share share;
+  MemoryQuota::Share share;
   Result<ReadState> state = co_await ReadInRoom(shard_, key, properties, options, deadline, &share);
   if (!state) co_return Fail(std::move(state.error()));
   GetReply reply;

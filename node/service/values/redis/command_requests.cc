@@ -184,7 +184,7 @@ Async<Result<CommandsReply>> CommandRequests::ReadForCommands(KeyPtr key, Comman
     if (auto reply = co_await ReadLargeCopy(key, *properties, &request, std::move(needed), origin, now))
       co_return *std::move(reply);
   }
-  Result<ValueRoom::Share> room = co_await AwaitRoom(key, &request.commands, deadline);
+  Result<MemoryQuota::Share> room = co_await AwaitRoom(key, &request.commands, deadline);
   if (!room) co_return Fail(room.error());
   Result<ReadState> found = co_await ReadInRoom(key, *properties, /*unless_large=*/may_pass, &*room, deadline);
   if (found && found->large_at) {
@@ -241,12 +241,12 @@ Async<std::optional<Result<CommandsReply>>> CommandRequests::ReadLargeCopy(KeyPt
   if (needed) {
     const bool others_can = may_pass || origin.purpose == peer::ForwardCommands::READ_IF_CURRENT;
     size_t bytes = RoomForFields(*needed);
-    if (bytes > ValueRoom::kUncountedBytes && !(co_await OwnState(shard_, key)).is_large_key()) bytes = 0;
+    if (bytes > MemoryQuota::kUncountedBytes && !(co_await OwnState(shard_, key)).is_large_key()) bytes = 0;
     if (needed->page && bytes != 0) {
       if (Status found = co_await keys_.fields.PreparePage(key, &*needed->page, deadline); !found)
         co_return Fail(found.error());
     }
-    Result<ValueRoom::Share> held = co_await shard_->memory.fields.Await(bytes, deadline);
+    Result<MemoryQuota::Share> held = co_await shard_->memory.fields.Await(bytes, deadline);
     if (!held) co_return Fail(held.error());
     auto read = co_await ReadMergedFields(key, properties, *needed, deadline,
                                           others_can ? IfLagging::kRefuse : IfLagging::kFetch);
@@ -326,9 +326,9 @@ Async<Status> CommandRequests::MergeLargeSiblings(KeyPtr key, TimePoint deadline
 }
 
 Async<Result<ReadState>> CommandRequests::ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
-                                                     ValueRoom::Share* room, TimePoint deadline) {
+                                                     MemoryQuota::Share* room, TimePoint deadline) {
   const bool knows_size = shard_->IsOwner(shard_->self, *key);
-  ValueRoom::Share first = knows_size ? ValueRoom::Share() : shard_->memory.answers.TakeGuess();
+  MemoryQuota::Share first = knows_size ? MemoryQuota::Share() : shard_->memory.answers.TakeGuess();
   return WithRoom(
       &shard_->memory.values, room, deadline, [=, this, key = std::move(key), guess = std::move(first)]() mutable {
         // A value that grows a little meanwhile needs no second read.
@@ -349,7 +349,7 @@ Async<std::optional<Result<CommandsReply>>> CommandRequests::PassRead(NodeId own
   const size_t room_of_client = request.reply_bytes_max;
   // The owner sends only a reply that this node has room for, so that replies do not pile up at either node.
   for (size_t expected = whole ? kDecodedFieldsFactor * key_bytes : 0;;) {
-    Result<ValueRoom::Share> room = expected == 0 ? shard_->memory.answers.TakeGuess() : ValueRoom::Share();
+    Result<MemoryQuota::Share> room = expected == 0 ? shard_->memory.answers.TakeGuess() : MemoryQuota::Share();
     if (expected != 0) room = co_await shard_->memory.answers.Await(expected, until);
     if (!room) co_return Fail(std::move(room.error()));
     request.reply_bytes_max = room->bytes() + room->bytes() / 2;
@@ -384,30 +384,30 @@ Result<CommandsReply> CommandRequests::ReplyOfRead(const PlacedKey& key, const C
   return ReplyOfResults(*std::move(results), request.protocol, /*copies=*/0);
 }
 
-Async<Result<ValueRoom::Share>> CommandRequests::AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
-                                                           TimePoint deadline) {
+Async<Result<MemoryQuota::Share>> CommandRequests::AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
+                                                             TimePoint deadline) {
   const std::optional<size_t> known = KnownBytesOfStep(shard_, *key, *commands);
   return known ? AwaitRoomFor(commands, *known, deadline) : MeasureAndAwaitRoom(std::move(key), commands, deadline);
 }
 
-Async<Result<ValueRoom::Share>> CommandRequests::MeasureAndAwaitRoom(KeyPtr key,
-                                                                     const std::vector<redis::Command>* commands,
-                                                                     TimePoint deadline) {
+Async<Result<MemoryQuota::Share>> CommandRequests::MeasureAndAwaitRoom(KeyPtr key,
+                                                                       const std::vector<redis::Command>* commands,
+                                                                       TimePoint deadline) {
   const Result<size_t> bytes = co_await BytesOfStep(shard_, std::move(key), commands);
   if (!bytes) co_return Fail(bytes.error());
   co_return co_await AwaitRoomFor(commands, *bytes, deadline);
 }
 
-Async<Result<ValueRoom::Share>> CommandRequests::AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
-                                                              TimePoint deadline) {
-  const bool may_rest = bytes > ValueRoom::kUncountedBytes && keys_.long_steps.MayBeLong(*commands);
+Async<Result<MemoryQuota::Share>> CommandRequests::AwaitRoomFor(const std::vector<redis::Command>* commands,
+                                                                size_t bytes, TimePoint deadline) {
+  const bool may_rest = bytes > MemoryQuota::kUncountedBytes && keys_.long_steps.MayBeLong(*commands);
   return may_rest ? AwaitRoomOfLongStep(bytes, deadline) : shard_->memory.values.Await(bytes, deadline);
 }
 
-Async<Result<ValueRoom::Share>> CommandRequests::AwaitRoomOfLongStep(size_t bytes, TimePoint deadline) {
-  Result<ValueRoom::Share> part = co_await shard_->memory.long_steps.Await(bytes, deadline);
+Async<Result<MemoryQuota::Share>> CommandRequests::AwaitRoomOfLongStep(size_t bytes, TimePoint deadline) {
+  Result<MemoryQuota::Share> part = co_await shard_->memory.long_steps.Await(bytes, deadline);
   if (!part) co_return part;
-  Result<ValueRoom::Share> room = co_await shard_->memory.values.Await(bytes, deadline);
+  Result<MemoryQuota::Share> room = co_await shard_->memory.values.Await(bytes, deadline);
   if (room) room->Keep(*std::move(part));
   co_return room;
 }
@@ -445,7 +445,7 @@ Async<std::optional<Result<CommandsReply>>> CommandRequests::RunHere(WriteTask t
   if (IsCutOffFromOwners(*shard_, *task.key) && !redis::EndsValue(run->request.commands) &&
       (co_await OwnState(shard_, task.key)).is_large_key())
     co_return Fail(CutOffFromOwners());
-  Result<ValueRoom::Share> room = co_await AwaitRoom(task.key, &run->request.commands, task.deadline);
+  Result<MemoryQuota::Share> room = co_await AwaitRoom(task.key, &run->request.commands, task.deadline);
   if (!room) co_return Fail(std::move(room.error()));
   run->room = std::move(*room);
   // What another owner has accepted while this node was away, the commands must see.

@@ -62,7 +62,7 @@ class CommandRequests {
   Async<Status> MergeLargeSiblings(KeyPtr key, TimePoint deadline);
   // As ReadReplicas. If a replica has a larger object than `room` holds, waits for more room and reads again.
   Async<Result<ReadState>> ReadInRoom(KeyPtr key, BucketProperties properties, bool unless_large,
-                                      ValueRoom::Share* room, TimePoint deadline);
+                                      MemoryQuota::Share* room, TimePoint deadline);
   Result<CommandsReply> ReplyOfRead(const PlacedKey& key, const CommandsRequest& request, const Object& object,
                                     const redis::SomeFields* some, WallMicros now);
 
@@ -76,13 +76,13 @@ class CommandRequests {
 
   // ---- Memory
   // Waits until there is room for BytesOfStep, whose errors it returns. `commands` outlives the call.
-  Async<Result<ValueRoom::Share>> AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
-                                            TimePoint deadline);
-  Async<Result<ValueRoom::Share>> MeasureAndAwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
-                                                      TimePoint deadline);
-  Async<Result<ValueRoom::Share>> AwaitRoomOfLongStep(size_t bytes, TimePoint deadline);
-  Async<Result<ValueRoom::Share>> AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
-                                               TimePoint deadline);
+  Async<Result<MemoryQuota::Share>> AwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
+                                              TimePoint deadline);
+  Async<Result<MemoryQuota::Share>> MeasureAndAwaitRoom(KeyPtr key, const std::vector<redis::Command>* commands,
+                                                        TimePoint deadline);
+  Async<Result<MemoryQuota::Share>> AwaitRoomOfLongStep(size_t bytes, TimePoint deadline);
+  Async<Result<MemoryQuota::Share>> AwaitRoomFor(const std::vector<redis::Command>* commands, size_t bytes,
+                                                 TimePoint deadline);
 
   LocalShard* shard_;
   Router* router_;

@@ -118,7 +118,7 @@ bool MayShowValues(const redis::Command& command) {
 }
 
 uint64_t BytesAsOneObject(const redis::KeyState& key) {
-  return key.field_bytes() + redis::kBytesOfAWholeElement * key.field_count();
+  return key.field_bytes() + redis::kWholeElementBytes * key.field_count();
 }
 
 // One run of the procedure.
@@ -257,7 +257,7 @@ class CommandsRun {
       return Fail(Errc::kTooLarge,
                   fmt::format("a hash or set can have at most {} bytes in a consistent database, with {} bytes for "
                               "each element",
-                              redis::kWholeKeyBytesMax, redis::kBytesOfAWholeElement));
+                              redis::kWholeKeyBytesMax, redis::kWholeElementBytes));
     }
     if (elements > std::max(elements_max, elements_read)) return Fail(redis::TooManyElements(elements_max));
     return {};

@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kSpanFields = redis::kFieldsOfOneValueMax, kSpanBytes = redis::kBytesOfOneValueMax;
 constexpr size_t kFieldsAtOnce = 8192, kFieldBytesAtOnce = 1u << 20;
 // The spans of about ten million fields.
-constexpr size_t kSpanMemoryBytesMax = 4u << 20, kCursorMemoryBytesMax = 1u << 20, kBytesOfAMapEntry = 128;
+constexpr size_t kSpanMemoryBytesMax = 4u << 20, kCursorMemoryBytesMax = 1u << 20, kMapEntryBytes = 128;
 
 // Of a key with `count` fields. A draw takes as long as 256 fields do in a pass over all, but the pass also pays for
 // removed fields that no compaction has dropped. So it must gain much before it replaces draws that are quick enough.
@@ -83,7 +83,7 @@ FieldPlaces::Spans FieldPlaces::TakeSpans(const Hash128& position, uint64_t coun
   auto known = spans_.extract(position);
   if (known) span_bytes_ -= known.mapped().bytes;
   if (known && known.mapped().places >= count) return std::move(known.mapped());
-  return {{{"", count}}, count, kBytesOfAMapEntry + sizeof(Span)};
+  return {{{"", count}}, count, kMapEntryBytes + sizeof(Span)};
 }
 
 void FieldPlaces::KeepSpans(const Hash128& position, Spans spans) {
@@ -204,7 +204,7 @@ Async<Result<FieldPlaces::Place>> FieldPlaces::FindCursor(KeyPtr key, uint64_t c
   if (const auto given = given_.all.find({key->position, cursor}); given != given_.all.end()) {
     Place place = given->second.place;
     if (--given->second.users == 0) {
-      given_.bytes -= kBytesOfAMapEntry + place.name.size();
+      given_.bytes -= kMapEntryBytes + place.name.size();
       given_.all.erase(given);
     }
     used_.Keep(key->position, place);
@@ -228,7 +228,7 @@ Async<Result<FieldPlaces::Place>> FieldPlaces::FindCursor(KeyPtr key, uint64_t c
   }
 }
 
-Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, ValueRoom* room,
+Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, MemoryQuota* room,
                                        TimePoint deadline) {
   const auto is_known = [&] {
     const std::pair id(key->position, page->cursor);
@@ -240,7 +240,7 @@ Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* pa
   if (is_known()) co_return Status{};
   // A search that has begun goes on, so that the client finds its cursor known when it asks again.
   if (shard_->Now() >= deadline) co_return Fail(Errc::kTimeout, "other cursors of the key were searched for");
-  const Result<ValueRoom::Share> share = co_await room->Await(kFieldBytesAtOnce, deadline);
+  const Result<MemoryQuota::Share> share = co_await room->Await(kFieldBytesAtOnce, deadline);
   if (!share) co_return Fail(share.error());
   // Read meets an error again.
   const Result<Place> place = co_await FindCursor(std::move(key), page->cursor);
@@ -249,7 +249,7 @@ Async<Status> FieldPlaces::PreparePage(KeyPtr key, redis::FieldsNeeded::Page* pa
 }
 
 void FieldPlaces::Cursors::Keep(const Hash128& position, const Place& place) {
-  const size_t more = kBytesOfAMapEntry + place.name.size();
+  const size_t more = kMapEntryBytes + place.name.size();
   if (more > kCursorMemoryBytesMax) return;
   // Most are of scans that have gone on, or were given up.
   if (bytes + more > kCursorMemoryBytesMax) *this = {};

@@ -19,8 +19,8 @@
 
 #include "node/core/redis/some_fields.h"
 #include "node/env/async/key_locks.h"
+#include "node/service/base/memory_quota.h"
 #include "node/service/base/shard_context.h"
-#include "node/service/base/value_room.h"
 
 namespace dynamo {
 
@@ -41,7 +41,7 @@ class FieldPlaces {
   // Precedes Read and needs no lock, so that writers do not wait while a cursor is searched for. A cursor that no field
   // has becomes 0. The searches of a key take turns, and only then a share of `room`. `page` and `room` outlive the
   // call. kTimeout, kOverloaded: no turn.
-  Async<Status> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, ValueRoom* room, TimePoint deadline);
+  Async<Status> PreparePage(KeyPtr key, redis::FieldsNeeded::Page* page, MemoryQuota* room, TimePoint deadline);
 
   // Whether random fields of a key with `count` fields are drawn. If not, all fields are read.
   static bool DrawsFew(const redis::FieldsNeeded& needed, uint64_t count);

@@ -51,7 +51,7 @@ Async<Result<std::optional<redis::SomeFields>>> FieldReader::ReadNeeded(KeyPtr k
   const Result<Object> object = redis::DecodeHead(head);
   if (!object) co_return Fail(object.error());
   const redis::FieldsSummary all = redis::SummaryOf(*object).value_or(redis::FieldsSummary());
-  const Result<ValueRoom::Share> room =
+  const Result<MemoryQuota::Share> room =
       co_await shard_->memory.disk.Await(RoomToRead(*needed, all, shard_->memory.disk.bytes_max()), deadline);
   if (!room) co_return Fail(room.error());
   auto named = co_await ReadFields(&shard_->env, key, head, needed->names);

@@ -50,8 +50,8 @@ Async<Result<size_t>> BytesOfStep(LocalShard* shard, KeyPtr key, const std::vect
 }
 
 size_t RoomForFields(const redis::FieldsNeeded& needed) {
-  constexpr size_t kBytesOfAPage = 1u << 20;
-  return redis::BytesForFields(needed.names.size() + needed.random) + (needed.page ? kBytesOfAPage : 0);
+  constexpr size_t kPageBytes = 1u << 20;
+  return redis::BytesForFields(needed.names.size() + needed.random) + (needed.page ? kPageBytes : 0);
 }
 
 size_t BytesOf(const redis::SomeFields& some) {

@@ -10,7 +10,7 @@
 
 namespace dynamo {
 
-// For ValueRoom. nullopt: this node is an owner, and only BytesOfStep can tell.
+// For MemoryQuota. nullopt: this node is an owner, and only BytesOfStep can tell.
 std::optional<size_t> KnownBytesOfStep(LocalShard* shard, const PlacedKey& key,
                                        const std::vector<redis::Command>& commands);
 // The same at an owner, from its disk. kTooLarge: the commands read all fields of a key that is too large for that.

@@ -21,11 +21,11 @@
 namespace dynamo {
 namespace {
 
-constexpr size_t kKeysOfAPieceMax = 1024;
+constexpr size_t kKeysPerPieceMax = 1024;
 // Keys that change between so many reads are locked instead.
-constexpr int kReadsOfAPieceMax = 3;
+constexpr int kReadsPerPieceMax = 3;
 // The values of a gathered transaction need room above this size.
-constexpr size_t kGatheredWithoutRoom = ValueRoom::kSmallBytes;
+constexpr size_t kGatheredWithoutRoom = MemoryQuota::kSmallBytes;
 
 using Places = std::vector<size_t>;
 
@@ -124,7 +124,7 @@ class RedisAttempt {
   // Rule 17. nullopt: the keys keep changing.
   Async<Outcome> ReadAtOneMoment() {
     Places changed = PlacesBetween(0, pieces_.size());
-    for (int reads = 0; reads < kReadsOfAPieceMax && !changed.empty(); ++reads) {
+    for (int reads = 0; reads < kReadsPerPieceMax && !changed.empty(); ++reads) {
       co_await AskAll(changed, Ask::kRead);
       const bool was_read_last = changed.size() == 1 && !IsWithheld();
       co_await AskForWithheld(Ask::kRead);
@@ -236,7 +236,7 @@ class RedisAttempt {
                                                         "at most {} bytes together",
                                                         bytes_max)});
     }
-    Result<ValueRoom::Share> room = co_await shard_->memory.values.Await(bytes, prepared_by_);
+    Result<MemoryQuota::Share> room = co_await shard_->memory.values.Await(bytes, prepared_by_);
     if (!room) co_return OnFailure(room.error());
     room_ = *std::move(room);
     // The keys are locked, so their values cannot grow.
@@ -339,7 +339,7 @@ class RedisAttempt {
     request.commands = piece.commands;
     request.protocol = request_->protocol;
     request.seed = request_->seed + place;
-    const size_t share = std::max(reply_bytes_max_ / pieces_.size(), ValueRoom::kUncountedBytes);
+    const size_t share = std::max(reply_bytes_max_ / pieces_.size(), MemoryQuota::kUncountedBytes);
     if (reply_bytes_max_ != 0) request.reply_bytes_max = std::max(share, pieces_[place].allowed_bytes);
     return request;
   }
@@ -446,7 +446,7 @@ class RedisAttempt {
   redis::TransactionPlan plan_;
   std::vector<PieceState> pieces_;
   size_t reply_bytes_max_;  // Of all pieces together. 0: no limit.
-  ValueRoom::Share room_;
+  MemoryQuota::Share room_;
   table::TransactionId id_;
   Duration patience_{0};
   WallMicros time_ = 0;     // Of the commands. 0: that of each piece's leader.
@@ -464,7 +464,7 @@ Async<Result<CommandsReply>> RunRedisTransaction(RedisKeys* shared, table::Table
   if (shared->MustRest(request.commands)) {
     if (Status turn = co_await shared->AwaitEndOfRest(&request.commands, deadline); !turn) co_return Fail(turn.error());
   }
-  for (size_t piece_keys_max = kKeysOfAPieceMax;;) {
+  for (size_t piece_keys_max = kKeysPerPieceMax;;) {
     RedisAttempt attempt(shared, calls, &request, piece_keys_max, deadline);
     RedisAttempt::Outcome outcome = co_await attempt.Run();
     if (outcome && *outcome) co_return **std::move(outcome);

@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kWaitingTransactionsMax = 4096;
 // Of the size of a batch.
 constexpr size_t kDivisorAfterAFailure = 4;
-constexpr size_t kKeysOfABatchMax = 512, kWordBytesOfABatchMax = 256u << 10, kReplyBytesOfABatchMax = 8u << 20;
+constexpr size_t kKeysPerBatchMax = 512, kBatchWordBytesMax = 256u << 10, kBatchReplyBytesMax = 8u << 20;
 
 bool IsSelectCommand(const redis::Command& command) { return command.front() == "select"; }
 
@@ -73,7 +73,7 @@ struct TransactionQueue::Member {
       all_words += member->word_bytes;
       all_replies += member->request.reply_bytes_max;
     }
-    return all_keys <= kKeysOfABatchMax && all_words <= kWordBytesOfABatchMax && all_replies <= kReplyBytesOfABatchMax;
+    return all_keys <= kKeysPerBatchMax && all_words <= kBatchWordBytesMax && all_replies <= kBatchReplyBytesMax;
   }
 
   // The guards of all members come first. Each range follows a SELECT.

@@ -6,7 +6,7 @@ namespace dynamo::table {
 namespace {
 
 // The key index has a second copy of each small entry.
-constexpr uint64_t kCopiesOfAnEntry = 2;
+constexpr uint64_t kCopiesPerEntry = 2;
 
 Bytes CursorOfSlowestReader(const Fence& fence) {
   std::optional<Bytes> lowest;
@@ -62,9 +62,9 @@ void BacklogLimit::Review() {
   uint64_t waiting = 0;
   for (const auto& [partition, fence] : readers_) {
     if (shard_->PreferenceListOf(partition, n_val).Owns(shard_->self))
-      waiting += BacklogOf(fence, groups_->TallyOf({kTablesType, partition}));
+      waiting += BacklogOf(fence, groups_->CountersOf({kTablesType, partition}));
   }
-  const auto on_disk = static_cast<int64_t>(kCopiesOfAnEntry * waiting);
+  const auto on_disk = static_cast<int64_t>(kCopiesPerEntry * waiting);
   bytes_.Add(on_disk - std::exchange(counted_, on_disk));
   if (on_disk > 0) limit_.Set(LimitOfNode());
   reviewed_at_ = shard_->Now();
@@ -96,7 +96,7 @@ int64_t BacklogLimit::LimitOfNode() const {
 uint64_t BacklogLimit::PartitionMax() const {
   const int64_t bytes = bytes_.value(), limit = limit_.value();
   return limit == 0 || bytes <= limit ? UINT64_MAX
-                                      : static_cast<uint64_t>(bytes) / kCopiesOfAnEntry / shard_->topology().partitions;
+                                      : static_cast<uint64_t>(bytes) / kCopiesPerEntry / shard_->topology().partitions;
 }
 
 }  // namespace dynamo::table

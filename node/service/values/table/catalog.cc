@@ -12,7 +12,7 @@ void AddKeysOfReplica(const Table& table, const consistent::Call& call, std::vec
   const ReplicaId replica = table.schema().replica->id;
   keys->push_back(table.layout.RecordOf(replica, call.group.partition));
   for (const KeyName& name : call.keys) {
-    if (KindOf(name.bucket) == BucketKind::kItems) keys->push_back(table.layout.Grave(replica, name.key));
+    if (KindOf(name.bucket) == BucketKind::kItems) keys->push_back(table.layout.DeleteMarker(replica, name.key));
   }
 }
 
@@ -239,9 +239,9 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
     }
     // Each call holds several copies of its table's schema, which a few bytes of a request can multiply.
     constexpr size_t kCopies = 8;
-    Result<ValueRoom::Share> room;
-    if (const size_t bytes = kCopies * table->revision_and_schema.size(); bytes > ValueRoom::kUncountedBytes)
-      room = co_await shard_->memory.answers.Await(std::min(bytes, ValueRoom::kSmallBytes), deadline);
+    Result<MemoryQuota::Share> room;
+    if (const size_t bytes = kCopies * table->revision_and_schema.size(); bytes > MemoryQuota::kUncountedBytes)
+      room = co_await shard_->memory.answers.Await(std::min(bytes, MemoryQuota::kSmallBytes), deadline);
     if (!room) co_return Fail(std::move(room.error()));
     consistent::Call attempt = FencedCall(*call, *table);
     attempt.mode = mode;
@@ -266,7 +266,7 @@ Async<consistent::Reply> Catalog::RunFenced(TablePtr table, const consistent::Ca
 Async<consistent::WideReplies> Catalog::ReadWideFenced(TablePtr table, consistent::WideRead read) {
   read.arguments = WithFence(read.arguments, table->revision_and_schema);
   // A leader may copy the arguments for each part, and only a call waits for room.
-  if (read.arguments.size() > ValueRoom::kUncountedBytes) co_return consistent::WideReplies(read.parts.size());
+  if (read.arguments.size() > MemoryQuota::kUncountedBytes) co_return consistent::WideReplies(read.parts.size());
   shard_->env.scope->trace().tenant = TenantOf(kTablesType, table->definition.name);
   read.deadline = calls_->ShortlyBefore(std::min(read.deadline, calls_->NewDeadline()));
   for (consistent::WideRead::Part& part : read.parts)

@@ -45,7 +45,7 @@ Async<Status> DiskUse::ReportDropped(std::map<uint64_t, uint64_t> sizes) {
 Async<Result<bool>> DiskUse::HasKeys(uint64_t id) {
   using enum BucketKind;
   const Layout layout(shard_->topology().partitions);
-  for (const BucketKind kind : {kItems, kStream, kGlobalIndex, kLocalIndex, kOutbox, kGraves}) {
+  for (const BucketKind kind : {kItems, kStream, kGlobalIndex, kLocalIndex, kOutbox, kDeleteMarkers}) {
     const Bytes names = shard_->key_index.KeyOfBucket(kTablesType, layout.Bucket(kind, id));
     const auto first = co_await shard_->env.storage->Scan(ColumnFamily::kNames, names, EndOfPrefix(names), 1, 1);
     if (!first) co_return Fail(first.error());

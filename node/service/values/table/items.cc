@@ -15,7 +15,7 @@ constexpr size_t kItemsOfIndexAtOnce = 8;
 // Of a page that has found no item so far.
 constexpr size_t kEmptyPartitionsAtOnce = 256;
 // A long page ends rather than misses its deadline. A short one does not: applications with little data do not page.
-constexpr uint64_t kItemsOfALongPage = 1000;
+constexpr uint64_t kItemsPerLongPage = 1000;
 
 peer::GroupCall::Mode ReadMode(bool consistent) {
   return consistent ? peer::GroupCall::READ : peer::GroupCall::LEADER_READ;
@@ -115,7 +115,7 @@ class PageReader {
         } else if (Status read = co_await AddItemsOf(std::move(part->items)); !read) {
           co_return Fail(std::move(read.error()));
         }
-        if (all().work > kWorkOfAPageMax) co_return Fail(TooMuchWork());
+        if (all().work > kPageWorkMax) co_return Fail(TooMuchWork());
         GoOnAfter(through);
         if (through) break;
       }
@@ -147,7 +147,7 @@ class PageReader {
   }
   bool IsFull() const {
     return ItemsLeft() == 0 || SizeLeft() == 0 ||
-           (page_.selected.scanned >= kItemsOfALongPage && shard_->Now() >= half_time_);
+           (page_.selected.scanned >= kItemsPerLongPage && shard_->Now() >= half_time_);
   }
   const Index* index() const { return table_->schema().IndexWithId(request_.select.index_id); }
   std::optional<KeyName> NameInRange(std::string_view item) const {
@@ -166,7 +166,7 @@ class PageReader {
       Range part = request_.range.Within(partition);
       if (part.empty() || read.parts.size() * read.arguments.size() > kPageSizeMax) break;
       part.keys_max = static_cast<uint32_t>(std::min<uint64_t>(ItemsLeft(), consistent::kPageKeysMax));
-      part.bytes_max = std::clamp(select.size_max, ValueRoom::kUncountedBytes, kSmallPageBytes);
+      part.bytes_max = std::clamp(select.size_max, MemoryQuota::kUncountedBytes, kSmallPageBytes);
       read.parts.push_back({partition, {}, std::move(part)});
     }
     return read;
@@ -219,10 +219,10 @@ class PageReader {
     std::ranges::sort(sorted);
     if (whole_range_.backward) std::ranges::reverse(sorted);
     for (const auto& [key, item] : sorted) {
-      const uint64_t turns = all().work / kWorkOfATurn;
+      const uint64_t turns = all().work / kTurnWork;
       if (Status tested = SelectItem(request_.select, item, &all()); !tested) co_return tested;
-      if (all().work > kWorkOfAPageMax) co_return Fail(TooMuchWork());
-      if (all().work / kWorkOfATurn > turns) co_await shard_->env.scope->Yield();
+      if (all().work > kPageWorkMax) co_return Fail(TooMuchWork());
+      if (all().work / kTurnWork > turns) co_await shard_->env.scope->Yield();
     }
     co_return Status{};
   }

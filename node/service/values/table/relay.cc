@@ -109,7 +109,7 @@ Async<Result<Duration>> Relay::Turn() {
   const bool expects_tail =
       followed_term_ && followed_term_ == calls_->TermLed(partition_) && !tail_has_gap_ && parked_.empty();
   const size_t bytes = std::max(expects_tail ? tail_bytes_ : feed.bytes_max, std::exchange(room_wanted_, 0));
-  Result<ValueRoom::Share> room =
+  Result<MemoryQuota::Share> room =
       co_await calls_->shard()->memory.background.Await(bytes, calls_->shard()->Now() + kDelayMax);
   if (!room) co_return Fail(room.error());
   // A turn that ends early leaves no followed term, so the next one reads.
@@ -154,8 +154,8 @@ Async<Result<Duration>> Relay::Turn() {
 }
 
 bool Relay::MayBeLazy() const {
-  constexpr size_t kBytesOfASecondMax = 128u << 10;
-  return !has_backlog_ && std::max(bytes_of_this_second_, bytes_of_last_second_) <= kBytesOfASecondMax;
+  constexpr size_t kBytesPerSecondMax = 128u << 10;
+  return !has_backlog_ && std::max(bytes_of_this_second_, bytes_of_last_second_) <= kBytesPerSecondMax;
 }
 
 void Relay::ReportPace(const std::vector<Record>& passed) {
@@ -202,7 +202,7 @@ Async<Status> Relay::StoreCursor() {
 
 Async<> Relay::DrainQueues() {
   // More than the feed can add to a queue in one turn.
-  constexpr int kPagesOfATurn = 16;
+  constexpr int kPagesPerTurn = 16;
   LocalShard* const shard = calls_->shard();
   std::vector<PartitionId> due;
   for (const auto& [target, parked] : parked_) {
@@ -210,7 +210,7 @@ Async<> Relay::DrainQueues() {
   }
   for (const PartitionId target : due) {
     Result<bool> emptied = false;
-    for (int pages = 0; pages < kPagesOfATurn && emptied == false; ++pages) emptied = co_await DrainPage(target);
+    for (int pages = 0; pages < kPagesPerTurn && emptied == false; ++pages) emptied = co_await DrainPage(target);
     // The next turn reads which targets are still parked.
     job_.Wake();
     if (emptied) continue;

@@ -36,7 +36,7 @@ bool MayBeDue(const Record& record, WallMicros now) {
 }
 
 Async<Status> DeleteStatuses(TableCalls* calls) {
-  constexpr uint32_t kStatusesOfAStep = 256;
+  constexpr uint32_t kStatusesPerStep = 256;
   if (!calls->shard()->HasType(calls->type())) co_return Status{};
   const Layout layout = calls->layout();
   std::map<PartitionId, Forget> forgets;
@@ -54,7 +54,7 @@ Async<Status> DeleteStatuses(TableCalls* calls) {
   if (Status added = co_await AddHeldAttempts(calls, &forgets); !added) co_return added;
   for (auto& [partition, forget] : forgets) {
     std::ranges::sort(forget.held);
-    consistent::Call call = CallOnRange(StatusesIn(layout, partition, kStatusesOfAStep), forget);
+    consistent::Call call = CallOnRange(StatusesIn(layout, partition, kStatusesPerStep), forget);
     if (Status swept = co_await calls->SweepRange(std::move(call)); !swept) co_return swept;
   }
   co_return Status{};

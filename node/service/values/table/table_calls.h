@@ -16,7 +16,7 @@ namespace dynamo::table {
 using consistent::kNoDeadline;
 
 // Of a call that needs no turn among large values. The rest of the room is for the last object.
-inline constexpr size_t kSmallPageBytes = ValueRoom::kSmallBytes - 2 * KeyIndex::kCopiedBytesMax;
+inline constexpr size_t kSmallPageBytes = MemoryQuota::kSmallBytes - 2 * KeyIndex::kCopiedBytesMax;
 
 inline Range RangeWithPrefix(const KeyName& first) {
   return {.bucket = first.bucket, .begin = first.key, .end = EndOfPrefix(first.key), .bytes_max = kSmallPageBytes};

@@ -218,8 +218,8 @@ consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::Vi
   surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
   surroundings.delivered = parts_->splitter.delivered();
   surroundings.backlog_max = parts_->backlog.PartitionMax();
-  if (life_ == 0 && !shard_->sites().name.empty()) life_ = shard_->env.random->Secret() | 1;
-  surroundings.life = life_;
+  if (leader_epoch_ == 0 && !shard_->sites().name.empty()) leader_epoch_ = shard_->env.random->Secret() | 1;
+  surroundings.leader_epoch = leader_epoch_;
   surroundings.outbox_bytes_max = shard_->config->outbox_bytes_max;
   surroundings.site_is_drained = shard_->sites().drained;
   surroundings.site_is_removed = !shard_->sites().types.empty() && shard_->sites().IsRemovedFrom(kTablesType);

@@ -73,7 +73,7 @@ class Tables final : public TableHandler {
   using ReplicaListener = std::function<void(PartitionId, const Surroundings::ReplicaNews&)>;
   void WatchReplicas(ReplicaListener listener) { on_replica_news_ = std::move(listener); }
   // As in Surroundings, once this shard has run a procedure.
-  uint64_t life() const { return life_; }
+  uint64_t leader_epoch() const { return leader_epoch_; }
   // Draws the ids that are 0.
   void DrawIds(Schema* schema);
 
@@ -96,7 +96,7 @@ class Tables final : public TableHandler {
   std::unique_ptr<Parts> parts_;
   ChangeTopology change_topology_;
   ReplicaListener on_replica_news_;
-  uint64_t life_ = 0;
+  uint64_t leader_epoch_ = 0;
   bool started_ = false;
 };
 

@@ -7,7 +7,7 @@ namespace dynamo::table {
 namespace {
 
 // A backfill appends no more than this to a feed before it waits for the relay, so that it makes no feed late.
-constexpr size_t kBytesOfAPartsTurn = 1u << 20;
+constexpr size_t kPartsTurnBytes = 1u << 20;
 constexpr Duration kFailedPartWaits = std::chrono::seconds(1);
 
 }  // namespace
@@ -22,7 +22,7 @@ TaskWalk::TaskWalk(Catalog* catalog, Task task) : catalog_(catalog), calls_(cata
 // A part of a backfill sends to all partitions, so a fixed number of parts would overload some clusters and leave
 // others idle.
 void TaskWalk::AdaptPartsAtOnce() {
-  constexpr size_t kPartsOfAMember = 4, kPartsMax = 512;
+  constexpr size_t kPartsPerMember = 4, kPartsMax = 512;
   constexpr Duration kQueueingMax = std::chrono::milliseconds(40), kQueueingAmongClients = std::chrono::milliseconds(5);
   const size_t completed = std::exchange(completed_parts_, 0);
   const int64_t calls = std::exchange(answered_calls_, 0);
@@ -37,7 +37,7 @@ void TaskWalk::AdaptPartsAtOnce() {
                                      : parts_at_once_ + (was_congested_ ? std::min<size_t>(completed, 1) : completed);
   parts_at_once_ =
       std::clamp(wanted, kPartsMin,
-                 std::clamp(kPartsOfAMember * calls_->shard()->view()->up.size(), TableCalls::kCallsAtOnce, kPartsMax));
+                 std::clamp(kPartsPerMember * calls_->shard()->view()->up.size(), TableCalls::kCallsAtOnce, kPartsMax));
 }
 
 void TaskWalk::OnAnswered(TimePoint asked) {
@@ -145,7 +145,7 @@ Async<Result<bool>> TaskWalk::LookAtFeed(PartitionId partition, Part* part) {
   const Layout layout = calls_->layout();
   const KeyName end = layout.FeedEntry(partition, *part->awaited);
   const Range last{end.bucket,     FirstKeyIn(end.bucket, partition), end.key, /*backward=*/true,
-                   /*keys_max=*/1, ValueRoom::kUncountedBytes};
+                   /*keys_max=*/1, MemoryQuota::kUncountedBytes};
   const TimePoint asked = calls_->shard()->Now();
   const Result<FenceAndPage> read = co_await calls_->ReadWithFence(last, {.with_values = false});
   if (!read) co_return Fail(read.error());
@@ -162,7 +162,7 @@ Async<Result<bool>> TaskWalk::SweepSome(TablePtr table, PartitionId partition, P
   // Most partitions of a small table are empty, which a read shows for less than a change.
   if (!part->has_keys) {
     const Range first{range.bucket,       range.begin,    range.end,
-                      /*backward=*/false, /*keys_max=*/1, ValueRoom::kUncountedBytes};
+                      /*backward=*/false, /*keys_max=*/1, MemoryQuota::kUncountedBytes};
     const TimePoint asked = calls_->shard()->Now();
     const Result<Records> probe = co_await calls_->ReadRecords(first, kNoDeadline, {.with_values = false});
     if (!probe) co_return Fail(probe.error());
@@ -177,7 +177,7 @@ Async<Result<bool>> TaskWalk::SweepSome(TablePtr table, PartitionId partition, P
     purge.drops = true;
     range.keys_max = 1;
   }
-  for (size_t bytes = 0; !part->ended && bytes < kBytesOfAPartsTurn;) {
+  for (size_t bytes = 0; !part->ended && bytes < kPartsTurnBytes;) {
     const consistent::Call call =
         table == nullptr ? CallOnRange(range, purge) : CallOnRange(range, Sweep{task_.index_id});
     Async<consistent::Reply> sweep =

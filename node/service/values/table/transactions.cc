@@ -16,7 +16,7 @@ namespace {
 
 // Also ends a deadlock of two waiting transactions.
 constexpr Duration kLockAwaitedFor = std::chrono::milliseconds(200);
-constexpr int kReadsOfAnItemMax = 4;
+constexpr int kReadsPerItemMax = 4;
 // A few bytes can name large items, so the size is checked after each so many.
 constexpr size_t kItemsAtOnce = 16;
 
@@ -420,7 +420,7 @@ Async<Result<std::vector<std::optional<Got>>>> ReadAtOneMoment(Catalog* catalog,
     if (size > kTransactionSizeMax) co_return TooLarge("that it reads");
     if (bytes > bytes_max) co_return Fail(NoRoomForItems());
     if (unchanged == gets.size()) co_return items;
-    if (round < kReadsOfAnItemMax) continue;
+    if (round < kReadsPerItemMax) continue;
     if (size > bytes_max) co_return Fail(NoRoomForItems());
     Result<Items> locked = co_await ReadUnderLocks(catalog, &gets, deadline);
     if (locked && locked->empty()) co_return items;

@@ -140,7 +140,7 @@ TEST(StoreSize, TenTimesTheKeysCostNoMore) {
 // then holds 1 TB, of which a day changes a fifth.
 TEST(StoreSize, ANodeOfATerabyteCatchesUpWithADayWhileWritesGoOn) {
   constexpr uint64_t kFactor = 100'000, kShards = 8;
-  constexpr int kKeys = 10'000, kWritesOfADay = 2'000;
+  constexpr int kKeys = 10'000, kWritesPerDay = 2'000;
   constexpr size_t kValueBytes = 1000;
   SimClusterConfig config = Nodes(3);
   config.service.hint_bytes_max = 0;
@@ -157,20 +157,20 @@ TEST(StoreSize, ANodeOfATerabyteCatchesUpWithADayWhileWritesGoOn) {
   const auto write = [&cluster](int number) {
     Must(cluster.Replace(0, NumberedKey(number), std::string(kValueBytes, 'n')));
   };
-  for (int i = 0; i < kWritesOfADay; ++i) write(i);
+  for (int i = 0; i < kWritesPerDay; ++i) write(i);
   cluster.RunFor(5min);
   const TimePoint returned = cluster.now();
   const uint64_t read_before = cluster.node(2).disk().read_bytes();
   cluster.StartAll();
-  for (int i = kWritesOfADay; !StoresAreEqual(cluster) && cluster.now() < returned + 4h; ++i) {
+  for (int i = kWritesPerDay; !StoresAreEqual(cluster) && cluster.now() < returned + 4h; ++i) {
     write(i);
-    cluster.RunFor(Duration(24h) / kWritesOfADay);
+    cluster.RunFor(Duration(24h) / kWritesPerDay);
   }
   const uint64_t read = cluster.node(2).disk().read_bytes() - read_before;
   fmt::print("current after {} minutes, having read {:.1f} times what was missed\n", (cluster.now() - returned) / 1min,
-             static_cast<double>(read) / (kWritesOfADay * kValueBytes));
+             static_cast<double>(read) / (kWritesPerDay * kValueBytes));
   EXPECT_TRUE(StoresAreEqual(cluster));
-  EXPECT_LT(read, 5 * kWritesOfADay * kValueBytes);
+  EXPECT_LT(read, 5 * kWritesPerDay * kValueBytes);
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ BackupCreation CreationAt(const BackupNode* node, const std::shared_ptr<BackupPr
   return {node, node->shard->env.backups->Open(progress->job.url).value(), progress};
 }
 
-// Node 1 is down when the backup begins, and returns before its trees are written; then node 2 is away.
+// Node 1 is down when the backup begins, and returns before its parts are written; then node 2 is away.
 std::vector<std::string> GapsWhenAnOwnerReturns(uint64_t hints) {
   SimClusterConfig config;
   config.service.backup_bytes_per_second = 1000;
@@ -41,7 +41,7 @@ std::vector<std::string> GapsWhenAnOwnerReturns(uint64_t hints) {
   const BackupNode node = NodeWithHintsForNode1(cluster, hints);
   BackupCreation creation = CreationAt(&node, progress);
   const auto ended = cluster.Begin(creation.Run());
-  EXPECT_TRUE(cluster.RunUntil([&] { return progress->trees > 0; })) << "the hints were looked at";
+  EXPECT_TRUE(cluster.RunUntil([&] { return progress->parts > 0; })) << "the hints were looked at";
   cluster.StartAll();
   EXPECT_TRUE(cluster.AwaitWhole());
   cluster.Crash({2});

@@ -68,7 +68,7 @@ TEST(Backup, OfLargePartitionsHasSmallIndexesAndItsIncrementOnlyWhatHasChanged) 
   EXPECT_TRUE(0 < full.began_us && full.began_us < full.ended_us && full.ended_us <= increment.began_us);
   const BackupContent content = ReadBackup(FilesOf(cluster), "tuesday");
   EXPECT_THAT(content.twice, IsEmpty());
-  for (const peer::BackedUpTree& part : content.manifest.trees()) EXPECT_LE(part.objects(), 20u);
+  for (const peer::BackedUpPart& part : content.manifest.parts()) EXPECT_LE(part.objects(), 20u);
   EXPECT_EQ(VerifyBackup(cluster, "tuesday").error, "");
 
   TestCluster other;
@@ -91,7 +91,7 @@ TEST(Backup, HasEachObjectOnceAndNothingDeleted) {
   EXPECT_EQ(made.state, BackupProgress::State::kDone) << made.error;
   EXPECT_THAT(made.gaps, IsEmpty());
   EXPECT_EQ(made.objects, kKeys);
-  EXPECT_EQ(made.trees_done, made.trees);
+  EXPECT_EQ(made.parts_done, made.parts);
   const BackupContent content = ReadBackup(FilesOf(cluster), made.job.backup);
   EXPECT_THAT(content.objects, SizeIs(kKeys));
   EXPECT_THAT(content.twice, IsEmpty());
@@ -115,7 +115,7 @@ class LossyOwner : public PeerHandler {
   }
 
   void OnPeerRequest(PeerRequest request, Responder respond) override {
-    const bool is_of_backup = Must(ParseRequest(request.body)).has_backup_tree();
+    const bool is_of_backup = Must(ParseRequest(request.body)).has_backup_part();
     const Loses now = is_of_backup ? std::exchange(loses_, Loses::kNothing) : Loses::kNothing;
     if (now == Loses::kRequest) return;
     if (now == Loses::kAnswer) respond = [](const SharedBytes&) {};
@@ -334,7 +334,7 @@ TEST(Backup, SurvivesFailuresOfItsStorage) {
   cluster.RunUntil([&] { return FilesOf(cluster).contains("running/made"); }, std::chrono::minutes(1));
   cluster.RunFor(std::chrono::milliseconds(500));
   cluster.backups().SetFailures(0.1);
-  cluster.RunUntil([&] { return cluster.node(0).service().backups().Job(operation)->trees_done >= 12; },
+  cluster.RunUntil([&] { return cluster.node(0).service().backups().Job(operation)->parts_done >= 12; },
                    std::chrono::minutes(5));
   cluster.backups().SetFailures(0);
   const BackupProgress made = AwaitJob(cluster, 0, operation);
@@ -455,7 +455,7 @@ TEST(Backup, ACancelledJobEndsAndTheNextDeletionRemovesItsFiles) {
     const BackupProgress ended = AwaitJob(cluster, 0, operation);
     EXPECT_TRUE(cancelled.has_value());
     EXPECT_EQ(ended.error, "cancelled");
-    if (kind != BackupJob::Kind::kDelete) EXPECT_LT(ended.trees_done, ended.trees);
+    if (kind != BackupJob::Kind::kDelete) EXPECT_LT(ended.parts_done, ended.parts);
   }
   BackupJob job = JobOf(BackupJob::Kind::kDelete);
   job.keep = 1;
@@ -474,7 +474,7 @@ TEST(Backup, WaitsForNoFrozenOwner) {
     PutBase(cluster, kKeys);
     const std::string operation = StartJob(cluster, 0, JobOf(BackupJob::Kind::kCreate));
     BackupHandler& backups = cluster.node(0).service().backups();
-    ASSERT_TRUE(cluster.RunUntil([&] { return backups.Job(operation)->trees_done > 0; }, std::chrono::minutes(1)));
+    ASSERT_TRUE(cluster.RunUntil([&] { return backups.Job(operation)->parts_done > 0; }, std::chrono::minutes(1)));
     cluster.node(1).Pause();
     const TimePoint frozen = cluster.now();
     if (cancelled) EXPECT_TRUE(backups.CancelJob().has_value());

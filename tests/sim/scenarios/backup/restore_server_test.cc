@@ -81,7 +81,7 @@ class RestoreTest : public testing::Test {
     BackupProgress progress = End(Begin(job, at, operation), at);
     EXPECT_EQ(progress.error, "");
     EXPECT_THAT(progress.gaps, IsEmpty());
-    EXPECT_EQ(progress.trees_done, progress.trees);
+    EXPECT_EQ(progress.parts_done, progress.parts);
     return progress;
   }
   // Of all keys, by number.
@@ -176,7 +176,7 @@ TEST_F(RestoreTest, ResumesWhileAMemberRemembersItsBeginning) {
   DeleteAll();
   BackupJob job = RestoreJob();
   Begin(job, 3, "interrupted");
-  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("interrupted", 3).trees > 0; }));
+  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("interrupted", 3).parts > 0; }));
   cluster_.node(3).Crash();
   cluster_.node(3).Start();
   ASSERT_TRUE(cluster_.AwaitWhole());
@@ -193,7 +193,7 @@ TEST_F(RestoreTest, KeepsItsStartTimeIfItResumesWithoutAMember) {
   BackupJob job = RestoreJob();
   job.replace = true;
   Begin(job, 3, "interrupted");
-  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("interrupted", 3).trees > 0; }));
+  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("interrupted", 3).parts > 0; }));
   cluster_.node(3).Crash();
   cluster_.RunFor(std::chrono::seconds(20));
   job.resume_only = true;
@@ -212,7 +212,7 @@ TEST_F(RestoreTest, RestoresOneBucketOrKey) {
   job.key = "key7";
   const BackupProgress one = RestoreAll(job);
   EXPECT_EQ(one.objects, 1u);
-  EXPECT_EQ(one.trees, 1u);
+  EXPECT_EQ(one.parts, 1u);
   EXPECT_THAT(cluster_.Read(0, keys_[7]), ElementsAre("old"));
   job.key.clear();
   const BackupProgress bucket = RestoreAll(job);
@@ -326,7 +326,7 @@ TEST_F(SlowRestoreTest, KeepsItsBeginningThroughARollingRestart) {
   BackupJob job = RestoreJob();
   job.replace = true;
   Begin(job, 0, "rolled");
-  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("rolled", 0).trees > 0; }));
+  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress("rolled", 0).parts > 0; }));
   cluster_.backups().SetLatency(40s, 40s);
   PutAll("during");
   for (size_t node = 5; node-- > 0;) {
@@ -366,7 +366,7 @@ TEST_F(SlowRestoreTest, KeepsWhatClientsChangeInCountersAndSetsMeanwhile) {
   BackupJob job = RestoreJob();
   job.replace = true;
   const std::string restore = Begin(job);
-  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress(restore).trees > 0; }));
+  ASSERT_TRUE(cluster_.RunUntil([&] { return Progress(restore).parts > 0; }));
   cluster_.StartAll();
   ASSERT_TRUE(cluster_.RunUntil([&] { return ShardOf(cluster_, 4).context().serving; }));
   change_all(100, "during", {"first"});
@@ -388,13 +388,13 @@ TEST_F(RestoreTest, NamesWhatIsDamagedAndRestoresTheRest) {
   PutAll("old");
   const peer::BackupManifest manifest = BackUp(keys_);
   DeleteAll();
-  const std::string pack = manifest.trees(0).packs(0).name(), index = manifest.trees(1).index();
+  const std::string pack = manifest.parts(0).packs(0).name(), index = manifest.parts(1).index();
   files()[pack].back() ^= 1;
   files().erase(index);
   const BackupProgress progress = End(Begin());
   EXPECT_THAT(progress.gaps, ::testing::UnorderedElementsAre(HasSubstr(pack), HasSubstr(index)));
   EXPECT_GT(progress.objects, 20u);
-  EXPECT_LT(progress.objects, 40u - manifest.trees(1).objects());
+  EXPECT_LT(progress.objects, 40u - manifest.parts(1).objects());
 }
 
 TEST_F(RestoreTest, AsksAnotherOwnerWhenOneFails) {
@@ -485,13 +485,13 @@ TEST_F(RestoreTest, RepeatedAMajorityHasWhatOneOwnerHad) {
   }
 }
 
-TEST(RestoreHold, KeepsTombstonesUntilTheRestoreEndsOrIsForgotten) {
+TEST(RestoreLease, KeepsTombstonesUntilTheRestoreEndsOrIsForgotten) {
   SimClusterConfig config = Nodes(4);
   config.service.reap_interval = 2s;
   config.service.reap_age_min = Duration(0);
   config.service.anti_entropy_interval = 1h;  // Needed, and not wanted here.
   TestCluster cluster(config);
-  peer::RestoreHold hold;
+  peer::RestoreLease hold;
   hold.set_run(7);
   const auto tell = [&](bool end) {
     hold.set_end(end);

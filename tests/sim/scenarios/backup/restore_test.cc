@@ -111,7 +111,7 @@ std::vector<std::string> GoOnWithARestore(std::string_view planted) {
   for (const ObjectKey& key : keys) Must(cluster.Delete(1, key));
   EXPECT_TRUE(AwaitGone(cluster, keys));
   BeginRestore(cluster, 0);
-  EXPECT_TRUE(cluster.RunUntil([&] { return ProgressOf(cluster, 0, "restore").trees_done > 0; }));
+  EXPECT_TRUE(cluster.RunUntil([&] { return ProgressOf(cluster, 0, "restore").parts_done > 0; }));
   cluster.node(0).Crash();
   cluster.RunFor(std::chrono::seconds(20));
   Allowed allowed;

@@ -53,7 +53,7 @@ TEST(ConsistentBackup, HasEachChangeWholeOrNotAtAll) {
   EXPECT_GT(VersionsInABackupBesideWrites("backup-without-snapshot"), 1u);
 }
 
-constexpr size_t kSeatsOfABackup = 100;
+constexpr size_t kSeatsPerBackup = 100;
 
 size_t SeatsInABackupAfterAnOutage(std::string_view bug) {
   SimClusterConfig config = ReadingObjectsOneByOne(bug);
@@ -62,7 +62,7 @@ size_t SeatsInABackupAfterAnOutage(std::string_view bug) {
   ConsistentCluster cluster(config);
   Must(CreateType(&cluster, {"wide", {ConflictPolicy::kConsistent, 5}}));
   cluster.Crash({0});
-  for (size_t seat = 0; seat < kSeatsOfABackup; ++seat)
+  for (size_t seat = 0; seat < kSeatsPerBackup; ++seat)
     Must(cluster.Put(1, {"wide", "hall", std::to_string(seat)}, "taken"));
   cluster.StartAll();
   cluster.RunFor(30s);
@@ -70,8 +70,8 @@ size_t SeatsInABackupAfterAnOutage(std::string_view bug) {
 }
 
 TEST(ConsistentBackup, HasWhatTheLeaderHasMissed) {
-  EXPECT_EQ(SeatsInABackupAfterAnOutage(kNoBug), kSeatsOfABackup);
-  EXPECT_LT(SeatsInABackupAfterAnOutage("backup-before-catching-up"), kSeatsOfABackup);
+  EXPECT_EQ(SeatsInABackupAfterAnOutage(kNoBug), kSeatsPerBackup);
+  EXPECT_LT(SeatsInABackupAfterAnOutage("backup-before-catching-up"), kSeatsPerBackup);
 }
 
 TEST(ConsistentBackup, HasAGroupWhoseOwnersExpectEachOtherToLead) {
@@ -98,18 +98,18 @@ TEST(ConsistentBackup, HasAGroupWhoseOwnersExpectEachOtherToLead) {
 
 TEST(ConsistentBackup, IsRestoredWhileALeaderFails) {
   ConsistentCluster cluster;
-  for (size_t seat = 0; seat < kSeatsOfABackup; ++seat) Must(cluster.Put(0, Seat(seat), "old"));
+  for (size_t seat = 0; seat < kSeatsPerBackup; ++seat) Must(cluster.Put(0, Seat(seat), "old"));
   const Bytes outdated = Must(cluster.Get(0, Seat(2))).context;
   AwaitWholeBackup(cluster, 1, StartJob(cluster, 1, JobOf(BackupJob::Kind::kCreate, "monday")));
   Must(cluster.Put(0, Seat(0), "new"));
-  for (size_t seat = 1; seat < kSeatsOfABackup; ++seat) Must(cluster.Delete(0, Seat(seat)));
+  for (size_t seat = 1; seat < kSeatsPerBackup; ++seat) Must(cluster.Delete(0, Seat(seat)));
   cluster.RunFor(2min);
 
   const std::string job = StartJob(cluster, 1, JobOf(BackupJob::Kind::kRestore, "monday"));
   ASSERT_TRUE(cluster.RunUntil([&] { return ProgressOf(cluster, 1, job).objects > 0; }));
   cluster.node(4).Crash();
   EXPECT_THAT(AwaitJob(cluster, 1, job).gaps, ::testing::IsEmpty());
-  for (size_t seat = 0; seat < kSeatsOfABackup; ++seat)
+  for (size_t seat = 0; seat < kSeatsPerBackup; ++seat)
     EXPECT_THAT(cluster.Read(2, Seat(seat)), ::testing::ElementsAre(seat == 0 ? "new" : "old")) << seat;
   EXPECT_FALSE(cluster.Put(2, Seat(2), "late", outdated));
 }

@@ -143,10 +143,10 @@ TEST(ConsistentObjects, OfManyGroupsAreSentOnlyWhenThereIsRoom) {
   for (size_t seat = 0; seat < kKeys; ++seat) {
     if (cluster.WalkOf(Seat(seat))[0] != 0) answers.push_back(cluster.Begin(cluster.Get(0, {Seat(seat), {}}, 10s)));
   }
-  ASSERT_GT(answers.size() * kValueBytes, 2 * ValueRoom::kBytesMin);
+  ASSERT_GT(answers.size() * kValueBytes, 2 * MemoryQuota::kBytesMin);
   ASSERT_TRUE(cluster.RunUntil([&] {
     const auto done = static_cast<size_t>(std::ranges::count_if(answers, [](const auto& a) { return a->has_value(); }));
-    EXPECT_LE(cluster.network().counts().bytes - before, done * kValueBytes + ValueRoom::kBytesMin + kValueBytes);
+    EXPECT_LE(cluster.network().counts().bytes - before, done * kValueBytes + MemoryQuota::kBytesMin + kValueBytes);
     return done == answers.size();
   }));
   for (const auto& answer : answers) EXPECT_TRUE(ValuesOf(Must(answer->value()).object).front() == value);

@@ -124,9 +124,9 @@ TEST(FairShares, ALeaderGivesBusyBucketsEqualBytes) {
   EXPECT_NEAR(1.0 * few.answered * kSmall / (1.0 * many.answered * kLarge), 1, 0.15) << few.answered;
 }
 
-Async<Status> UseRoom(TestCluster* cluster, ValueRoom* room, Tenant tenant, size_t bytes) {
+Async<Status> UseRoom(TestCluster* cluster, MemoryQuota* room, Tenant tenant, size_t bytes) {
   cluster->clients().trace().tenant = tenant;
-  const Result<ValueRoom::Share> share = co_await room->Await(bytes, cluster->client_clock().Now() + 1h);
+  const Result<MemoryQuota::Share> share = co_await room->Await(bytes, cluster->client_clock().Now() + 1h);
   co_await SleepUntil(cluster->clients(), cluster->client_clock(), cluster->client_clock().Now() + 1ms);
   co_return share.map([](const auto&) {});
 }
@@ -134,7 +134,7 @@ Async<Status> UseRoom(TestCluster* cluster, ValueRoom* room, Tenant tenant, size
 TEST(FairShares, ARoomGivesTenantsEqualBytes) {
   constexpr size_t kMiB = 1u << 20;
   TestCluster cluster{SimClusterConfig()};
-  ValueRoom room(&cluster.clients(), &cluster.client_clock(), 4 * kMiB);
+  MemoryQuota room(&cluster.clients(), &cluster.client_clock(), 4 * kMiB);
   const Team many(&cluster, 100, [&](size_t) { return UseRoom(&cluster, &room, Tenant{1}, 4 * kMiB); });
   const Team few(&cluster, 10, [&](size_t) { return UseRoom(&cluster, &room, Tenant{2}, kMiB); });
   cluster.RunFor(1s);

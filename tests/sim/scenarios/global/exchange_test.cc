@@ -41,14 +41,14 @@ TEST(Exchange, UpdateOfAFastSitesItemWins) {
 
 TEST(Exchange, FormerLeaderDoesNotSetACursorBack) {
   ExchangeHoldsOnlyWithout("cursor-of-former-leader", [](ThreeSites& s) {
-    const Acknowledge late{s.eu.id(), s.us.id(), s.eu.CursorOf(s.us), s.eu.life++};
+    const Acknowledge late{s.eu.id(), s.us.id(), s.eu.CursorOf(s.us), s.eu.leader_epoch++};
     s.eu.Put("k", "new");
     s.Exchange();
-    return !s.eu.Run(late) && s.eu.CursorOf(s.us).value_or(Mark()).through == s.eu.record().end;
+    return !s.eu.Run(late) && s.eu.CursorOf(s.us).value_or(ReplicationProgress()).through == s.eu.record().end;
   });
 }
 
-TEST(Exchange, WriteAfterAPurgeWinsAgainstTheGraveElsewhere) {
+TEST(Exchange, WriteAfterAPurgeWinsAgainstTheDeleteMarkerElsewhere) {
   ExchangeHoldsOnlyWithout("stamp-below-purged", [](ThreeSites& s) {
     s.eu.now += 100 * kSecond;
     s.eu.Delete("k");
@@ -61,7 +61,7 @@ TEST(Exchange, WriteAfterAPurgeWinsAgainstTheGraveElsewhere) {
   });
 }
 
-TEST(Exchange, NewReplicaWritesAboveTheGravesThatItNeverGot) {
+TEST(Exchange, NewReplicaWritesAboveTheDeleteMarkersThatItNeverGot) {
   ExchangeHoldsOnlyWithout("purged-time-stays", [](ThreeSites& s) {
     const WallMicros deleted = s.eu.now = s.us.now += 100 * kSecond;
     s.eu.Delete("k");
@@ -168,11 +168,11 @@ TEST(Exchange, EqualPagesCrossAsHashes) {
     s.eu.SendOne(&s.us);
   }
   EXPECT_EQ(hashes, 1);
-  EXPECT_EQ(s.eu.CursorOf(s.us)->walk, "");
+  EXPECT_EQ(s.eu.CursorOf(s.us)->backfill, "");
 }
 
-// ap is lost after its grave has reached only us, which then purges the grave.
-TEST(Exchange, GraveThatArrivesIsPassedOn) {
+// ap is lost after its delete marker has reached only us, which then purges the delete marker.
+TEST(Exchange, DeleteMarkerThatArrivesIsPassedOn) {
   ExchangeHoldsOnlyWithout("grave-not-passed-on", [](ThreeSites& s) {
     s.eu.Put("k", "value");
     s.AddThird();
@@ -186,7 +186,7 @@ TEST(Exchange, GraveThatArrivesIsPassedOn) {
   });
 }
 
-TEST(Exchange, GraveStaysUntilAllHaveIt) {
+TEST(Exchange, DeleteMarkerStaysUntilAllHaveIt) {
   ExchangeHoldsOnlyWithout("purge-awaits-one", [](ThreeSites& s) {
     s.eu.Put("k", "value");
     s.AddThird();
@@ -199,7 +199,7 @@ TEST(Exchange, GraveStaysUntilAllHaveIt) {
   });
 }
 
-TEST(Exchange, GraveOfTheFutureStays) {
+TEST(Exchange, DeleteMarkerOfTheFutureStays) {
   ThreeSites s;
   s.us.now += 100 * kSecond;
   s.us.Delete("k");
@@ -222,7 +222,7 @@ TEST(Exchange, DelayedBatchBringsNothingBack) {
 }
 
 // us knows of ap, and eu does not.
-TEST(Exchange, GraveIsNotPurgedBehindANewReplica) {
+TEST(Exchange, DeleteMarkerIsNotPurgedBehindANewReplica) {
   ExchangeHoldsOnlyWithout("lists-may-differ", [](ThreeSites& s) {
     s.eu.Put("k", "value");
     s.Exchange();
@@ -272,7 +272,7 @@ TEST(Exchange, RepeatedPositionsDoNotHideALoss) {
     s.eu.Put("a", "lost");
     s.Exchange();
     s.eu = snapshot;
-    ++s.eu.life;
+    ++s.eu.leader_epoch;
     s.eu.Put("b", "counts as sent");
     s.eu.SendOne(&s.us);
     return s.eu.record().stale;
@@ -285,13 +285,13 @@ TEST(Exchange, ReplicaThatHasLostOnlyArrivalsCatchesUp) {
   s.eu.Put("k", "value");
   s.eu.SendAll(&s.us);
   s.us = snapshot;
-  ++s.us.life;
+  ++s.us.leader_epoch;
   s.Exchange();
   EXPECT_FALSE(s.us.record().stale);
   EXPECT_EQ(s.us.Get("k"), "value");
 }
 
-TEST(Exchange, ReplicaThatHasLostAPurgedGraveIsStale) {
+TEST(Exchange, ReplicaThatHasLostAPurgedDeleteMarkerIsStale) {
   ExchangeHoldsOnlyWithout("needed-is-ignored", [](ThreeSites& s) {
     s.eu.Put("k", "value");
     s.Exchange();
@@ -328,8 +328,8 @@ TEST(Exchange, StaleReplicaFillsNoNewOne) {
   });
 }
 
-// The item is deleted after the walk has passed the graves.
-TEST(Exchange, ProofAwaitsTheDeletionsDuringTheWalk) {
+// The item is deleted after the backfill has passed the delete markers.
+TEST(Exchange, ProofAwaitsTheDeletionsDuringTheBackfill) {
   ExchangeHoldsOnlyWithout("proof-at-end-of-walk", [](ThreeSites&) {
     TestReplica eu{1, {}}, us{2, {1}};
     for (TestReplica* const replica : {&eu, &us}) replica->Adopt({1, 2});
@@ -337,7 +337,7 @@ TEST(Exchange, ProofAwaitsTheDeletionsDuringTheWalk) {
     for (int batches = 0; batches < 2; ++batches) eu.SendOne(&us);
     eu.Delete("k");
     eu.SendOne(&us, /*with_outbox=*/false);
-    EXPECT_EQ(eu.CursorOf(us)->walk, "");
+    EXPECT_EQ(eu.CursorOf(us)->backfill, "");
     const bool waits = !us.record().seeded;
     eu.SendOne(&us);
     return waits && us.record().seeded;
@@ -352,8 +352,8 @@ TEST(Exchange, RefusesMalformedBatchesWhole) {
       [](Batch* batch) { batch->entries.back() = {batch->entries.back().key + "x"}; },
       [](Batch* batch) { batch->entries.back().time = UINT64_MAX; },
       [](Batch* batch) { batch->purged = UINT64_MAX; },
-      [](Batch* batch) { batch->mark.walk = "d" + std::string(1 << 20, 'x'); },
-      [](Batch* batch) { batch->mark.proved = batch->mark.through + 1; }};
+      [](Batch* batch) { batch->progress.backfill = "d" + std::string(1 << 20, 'x'); },
+      [](Batch* batch) { batch->progress.complete_through = batch->progress.through + 1; }};
   ThreeSites s;
   s.eu.Put("a", "value");
   s.eu.Put("b", "value");

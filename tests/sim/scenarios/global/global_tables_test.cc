@@ -355,7 +355,7 @@ TEST(GlobalTables, ReplicaThatHasLostOnlyArrivalsGetsThemAgain) {
     group.Snapshot("b");
     Must(group.Write("a", {.item = group.Order("k")}));
     group.AwaitReplicas();
-    // Its new leaders ask for a batch, which has a later witness.
+    // Its new leaders ask for a batch, which has a later history point.
     group.RestartWith("a", &SimDisk::TakeSnapshot);
     group.world.RunFor(2min);
     group.Rewind("b");

@@ -56,11 +56,12 @@ class TestReplica {
   }
   void Purge() {
     now += kSecond / 1000;  // A stamp may be a few microseconds ahead.
-    Must(Run(PurgeGraves{id(), UINT64_MAX}, {}, Range{layout.Bucket(BucketKind::kGraves, id())}.Within(partition())));
+    Must(Run(PurgeDeleteMarkers{id(), UINT64_MAX}, {},
+             Range{layout.Bucket(BucketKind::kDeleteMarkers, id())}.Within(partition())));
   }
 
-  // With the whole outbox unless `with_outbox` is false, and with the next page of the walk.
-  Result<Batch> Read(ReplicaId receiver, const std::optional<Mark>& known, bool with_outbox = true) {
+  // With the whole outbox unless `with_outbox` is false, and with the next page of the backfill.
+  Result<Batch> Read(ReplicaId receiver, const std::optional<ReplicationProgress>& known, bool with_outbox = true) {
     ReadBatch read{id(), receiver, SIZE_MAX, hashes_pages, known};
     std::vector<KeyName> keys;
     for (uint64_t position = known ? known->through : UINT64_MAX; with_outbox && position < record().end;) {
@@ -69,26 +70,28 @@ class TestReplica {
       read.ends.push_back(position = PositionInShard(name.key).version);
     }
     std::optional<Range> page;
-    if (known && !known->walk.empty()) page = RangeOfWalk(layout, schema, partition(), *known);
+    if (known && !known->backfill.empty()) page = RangeOfBackfill(layout, schema, partition(), *known);
     return Run(read, std::move(keys), page).map(&BatchRead::batch);
   }
   Result<Arrived> Receive(ReplicaId sender, const Batch& batch) {
     std::vector<KeyName> keys;
     for (const BatchEntry& entry : batch.entries) keys.push_back({NameOf("k").bucket, entry.key});
     std::optional<Range> page;
-    if (batch.page) page = RangeOfWalk(layout, schema, partition(), *batch.continues);
+    if (batch.page) page = RangeOfBackfill(layout, schema, partition(), *batch.continues);
     return Run(Arrive{id(), sender, batch}, std::move(keys), page);
   }
-  std::optional<Mark> CursorOf(const TestReplica& receiver) { return record().Find(receiver.id())->cursor; }
+  std::optional<ReplicationProgress> CursorOf(const TestReplica& receiver) {
+    return record().Find(receiver.id())->cursor;
+  }
   // Sends one batch, and stores the answer.
   void SendOne(TestReplica* receiver, bool with_outbox = true) {
     const Result<Batch> batch = Read(receiver->id(), CursorOf(*receiver), with_outbox);
     if (!batch) return;
     const Arrived arrived = Must(receiver->Receive(id(), *batch));
     hashes_pages = arrived.outcome != Arrived::Outcome::kOtherPage;
-    Must(Run(Acknowledge{id(), receiver->id(), arrived.mark, life}));
+    Must(Run(Acknowledge{id(), receiver->id(), arrived.progress, leader_epoch}));
   }
-  // Enough for a walk.
+  // Enough for a backfill.
   void SendAll(TestReplica* receiver) {
     for (int batches = 0; batches < 8; ++batches) SendOne(receiver);
   }
@@ -99,7 +102,7 @@ class TestReplica {
     if (schema.replica && NeedsReplica(Call::kVerb)) {
       const size_t items = keys.size();
       keys.push_back(layout.RecordOf(id(), partition()));
-      for (size_t i = 0; i < items; ++i) keys.push_back(layout.Grave(id(), keys[i].key));
+      for (size_t i = 0; i < items; ++i) keys.push_back(layout.DeleteMarker(id(), keys[i].key));
     }
     keys.insert(keys.begin(), layout.Fence(partition()));
     for (const KeyName& name : keys) objects[name];
@@ -110,7 +113,7 @@ class TestReplica {
         page.values.emplace_back(name.key, object.siblings.front());
     }
     consistent::View view(&keys, &objects, ++version, now, range ? &page : nullptr);
-    Surroundings surroundings{.layout = layout, .life = life, .outbox_bytes_max = outbox_bytes_max};
+    Surroundings surroundings{.layout = layout, .leader_epoch = leader_epoch, .outbox_bytes_max = outbox_bytes_max};
     const Bytes arguments =
         IsFenced(Call::kVerb) ? Encode(Call::kVerb, UINT64_MAX, schema, call) : Encode(Call::kVerb, call);
     const consistent::Reply reply = RunProcedure(arguments, &view, &surroundings);
@@ -125,7 +128,7 @@ class TestReplica {
   consistent::Objects objects;
   consistent::Version version = 0;
   WallMicros now = 1'800'000'000 * kSecond;
-  uint64_t life = 1, outbox_bytes_max = UINT64_MAX;
+  uint64_t leader_epoch = 1, outbox_bytes_max = UINT64_MAX;
   bool hashes_pages = true;
 };
 

@@ -79,7 +79,7 @@ TEST(Reaping, CutsLongVectorOfAnActiveKey) {
     WriteOps ops;
     ops.push_back({WriteOp::Kind::kPut, ColumnFamily::kObjects, cluster.StorageKey(key), EncodeObject(object)});
     // The journals know nothing of this write.
-    ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, kJournalLifeKey, {}});
+    ops.push_back({WriteOp::Kind::kDelete, ColumnFamily::kMeta, kJournalEpochKey, {}});
     cluster.node(owner).disk().Apply(ops);
     EXPECT_EQ(clock_at(owner), 100u);
     cluster.node(owner).Start();

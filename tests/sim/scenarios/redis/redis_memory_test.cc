@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "node/service/base/value_room.h"
+#include "node/service/base/memory_quota.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/scenarios/redis/redis_cluster.h"
 
@@ -45,7 +45,7 @@ TEST(RedisMemory, OwnersSendOnlyWhatTheAskingNodeHasRoomFor) {
   const Command get{"get", ""}, hget{"hget", "", "f"};
   // On a slow network, hedged reads would fetch a string several times.
   constexpr Duration kFast{500}, kSlow{40'000};
-  constexpr uint64_t kMost = 2 * ValueRoom::kBytesMin;
+  constexpr uint64_t kMost = 2 * MemoryQuota::kBytesMin;
   EXPECT_LE(BytesUnderWay(kNoBug, text, get, kFast), kMost);
   EXPECT_GT(BytesUnderWay("redis-answers-without-room", text, get, kFast), kMost);
   EXPECT_LE(BytesUnderWay(kNoBug, hash, hget, kSlow), kMost);
@@ -70,7 +70,7 @@ size_t BytesReadAtOnce(size_t value_bytes) {
   SimClusterConfig config = FiveNodes(kNoBug);
   config.nodes = 3;
   RedisCluster cluster(config);
-  const size_t keys = 2 * ValueRoom::kBytesMin / value_bytes;
+  const size_t keys = 2 * MemoryQuota::kBytesMin / value_bytes;
   for (size_t i = 0; i < keys; ++i) cluster.Do(0, std::to_string(i), {{"set", "", std::string(value_bytes, 'v')}});
   cluster.RunFor(std::chrono::seconds(5));
   cluster.Crash({0});
@@ -87,8 +87,8 @@ size_t BytesReadAtOnce(size_t value_bytes) {
 
 TEST(RedisMemory, ValuesCountThatTheNodeHasNotUsedSinceItsStart) {
   const size_t bytes = BytesReadAtOnce(100'000);
-  EXPECT_GT(bytes, ValueRoom::kBytesMin / 2);
-  EXPECT_LT(bytes, ValueRoom::kBytesMin * 3 / 2);
+  EXPECT_GT(bytes, MemoryQuota::kBytesMin / 2);
+  EXPECT_LT(bytes, MemoryQuota::kBytesMin * 3 / 2);
 }
 
 // Eight keys of one partition are written and expire together. Returns the numbers of them that an owner has meanwhile.

@@ -216,7 +216,7 @@ TEST(FaultySite, NoMessageThatDecodesEndsANodeOrStopsAnotherType) {
     group["c"].node(0).Start();
     UseSharedTypes(group);
     group.network.watch = nullptr;
-    seen[peer::Request::kRestoreHold].emplace_back().mutable_restore_hold()->set_end(true);
+    seen[peer::Request::kRestoreLease].emplace_back().mutable_restore_lease()->set_end(true);
     Mutator mutator(seed);
     Rng rng(seed);
     for (int i = 0; i < 1500; ++i) {

@@ -59,11 +59,11 @@ TEST(ForeignRestores, OfSharedCountersSetLaterIncrementsApart) {
 TEST(ForeignRestores, CountEachTimeThatOneRunBeginsAgain) {
   RestoringSite group("lww");
   peer::Request request;
-  request.mutable_restore_hold()->set_run(7);
-  request.mutable_restore_hold()->set_stamp(1);
+  request.mutable_restore_lease()->set_run(7);
+  request.mutable_restore_lease()->set_stamp(1);
   for (int i = 0; i < 300; ++i) {
     for (const bool ends : {false, true}) {
-      request.mutable_restore_hold()->set_end(ends);
+      request.mutable_restore_lease()->set_end(ends);
       group.Send("b", "a", request);
       group.world.RunFor(500ms);
     }

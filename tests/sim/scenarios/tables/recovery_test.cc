@@ -124,10 +124,10 @@ TEST(Recovery, TheRoundOfAFormerLeaderDoesNotTakeDeletedChangesForNone) {
     copy.set_proof("folder");
     copy.set_name("changes/late");
     copy.set_reader(round.reader());
-    *copy.add_pieces() = *std::ranges::find(round.pieces(), 1u, &peer::FeedPiece::partition);
+    *copy.add_segments() = *std::ranges::find(round.segments(), 1u, &peer::FeedSegment::partition);
     const peer::Response response = Must(SendAs(cluster, cluster.IdOf(1), 0, request));
     EXPECT_TRUE(response.has_changes_copied());
-    return response.changes_copied().pieces().empty();
+    return response.changes_copied().segments().empty();
   });
 }
 
@@ -443,13 +443,13 @@ TEST(Recovery, AClusterThatIsLostWhileItsClocksAreBehindKeepsItsTimes) {
 
 // ---- Backups
 
-constexpr size_t kPartsOfAnOrder = 6;
+constexpr size_t kPartsPerOrder = 6;
 
 // Each transaction has new items, so that no later one mends a cut.
 Async<> KeepOrdering(LoggedCluster* cluster, const bool* stops) {
   for (int number = 0; !*stops; ++number) {
     std::vector<table::TableWrite> writes;
-    for (size_t part = 0; part < kPartsOfAnOrder; ++part) {
+    for (size_t part = 0; part < kPartsPerOrder; ++part) {
       const table::Item item =
           table::ItemWith({{"pk", table::Text(std::to_string(part))}, {"sk", table::Text(std::to_string(number))}});
       writes.push_back({cluster->orders, {table::WriteItem::Kind::kPut, item}});
@@ -473,7 +473,7 @@ TEST(Recovery, ABackupUnderTransactionsIsOneCut) {
     const Items items = Must(cluster.Restored(JobOf(BackupJob::Kind::kRestore))).tables["orders"];
     size_t last = 0;
     for (const table::Item& item : items) last = std::max(last, std::stoul(table::TextIn(item, "sk")));
-    return items.size() == (last + 1) * kPartsOfAnOrder;
+    return items.size() == (last + 1) * kPartsPerOrder;
   });
 }
 
@@ -504,7 +504,7 @@ TEST(Recovery, TheReaderOfADeadBackupIsDropped) {
   CutsHoldOnlyWithout({"lease-never-ends"}, [](LoggedCluster& cluster) {
     cluster.backups().SetLatency(2s, 2s);
     const std::string backup = StartJob(cluster, 1, JobOf(BackupJob::Kind::kCreate));
-    EXPECT_TRUE(cluster.RunUntil([&] { return ProgressOf(cluster, 1, backup).trees_done > 0; }));
+    EXPECT_TRUE(cluster.RunUntil([&] { return ProgressOf(cluster, 1, backup).parts_done > 0; }));
     cluster.Crash({1});
     cluster.StartAll();
     EXPECT_TRUE(cluster.AwaitWhole());

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "node/env/tables_dropped.h"
+#include "node/env/sst_files_dropped.h"
 #include "tests/lib/fake_memory.h"
 #include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
 
@@ -174,7 +174,7 @@ TEST_F(Blobs, TheNextStartDeletesOnlyTheKeyOfADamagedValue) {
   EXPECT_EQ(States(3), "v!v");
   ASSERT_TRUE(fixture_.Open());
   EXPECT_EQ(States(3), "v-v") << "the older value does not return";
-  EXPECT_EQ(Text(fixture_.shard().Get(ColumnFamily::kMeta, kTablesDroppedKey)), "");
+  EXPECT_EQ(Text(fixture_.shard().Get(ColumnFamily::kMeta, kSstFilesDroppedKey)), "");
   EXPECT_EQ(ReadFile(fixture_.directory().path() + "/DAMAGED"), "");
   ReleaseAll();
   EXPECT_EQ(fixture_.stopped(), "");

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/base/rng.h"
-#include "node/env/tables_dropped.h"
+#include "node/env/sst_files_dropped.h"
 #include "tests/contract/rocksdb_faulty_disk.h"
 #include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
 
@@ -87,7 +87,7 @@ TEST_P(RocksdbDamage, DropsTheTableOfABadBlockAtTheNextStart) {
   EXPECT_GE(lost, 1);
   EXPECT_LE(lost, 12) << "more than the blocks of a sector";
   EXPECT_EQ(CountOf("v"), kKeys - lost);
-  EXPECT_EQ(Text(fixture_.shard().Get(ColumnFamily::kMeta, kTablesDroppedKey)), "");
+  EXPECT_EQ(Text(fixture_.shard().Get(ColumnFamily::kMeta, kSstFilesDroppedKey)), "");
   EXPECT_TRUE(fixture_.shard().Put(ColumnFamily::kObjects, "new", "v"));
   EXPECT_TRUE(Compact());
   EXPECT_EQ(FilesIn(fixture_.directory().path() + "/damaged", ".sst").size(), 1u);

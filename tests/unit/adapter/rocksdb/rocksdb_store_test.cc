@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <string>
 
-#include "node/env/tables_dropped.h"
+#include "node/env/sst_files_dropped.h"
 #include "tests/unit/adapter/rocksdb/rocksdb_fixture.h"
 
 namespace dynamo {

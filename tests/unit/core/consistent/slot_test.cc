@@ -40,7 +40,7 @@ TEST(GroupSlot, IsDecodedOnlyWhenWhole) {
 TEST(GroupSlot, HasTheFormatOfRelease020UntilItsClockStarts) {
   Slot slot = SlotAt(1, 2);
   EXPECT_EQ(EncodeSlot(slot), "\1\1\1\7\2\12\24\36");
-  slot.head.tally = {1'800'000'000'000'000, 5};
+  slot.head.counters = {1'800'000'000'000'000, 5};
   EXPECT_EQ(DecodeSlot(EncodeSlot(slot)).value(), slot);
 }
 

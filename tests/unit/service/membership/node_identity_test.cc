@@ -4,8 +4,8 @@
 
 #include <set>
 
+#include "node/env/sst_files_dropped.h"
 #include "node/env/synced_write.h"
-#include "node/env/tables_dropped.h"
 #include "node/service/membership/membership_volume.h"
 #include "tests/sim/random.h"
 #include "tests/sim/storage.h"
@@ -126,7 +126,7 @@ TEST_F(IdentityTest, DirectoryOfNamesBelongsToTheReleasesThatKeepIt) {
   Put(ColumnFamily::kMeta, "names", "\x02" + disk.durable(ColumnFamily::kMeta).at("names").substr(1));
   ASSERT_TRUE(LoadOnce().has_value());
   EXPECT_EQ(first_boot(), 7u);
-  Put(ColumnFamily::kMeta, kTablesDroppedKey, "");
+  Put(ColumnFamily::kMeta, kSstFilesDroppedKey, "");
   for (int i = 0; i < 2; ++i) {
     ASSERT_TRUE(LoadOnce().has_value());
     EXPECT_EQ(first_boot(), 8u);

@@ -19,7 +19,7 @@ namespace dynamo {
 // the tenants take turns, by bytes. A value that is larger than `bytes_max` gets the room alone. Large values
 // are admitted one by one, and all other work that is ready runs in between. A room with a rank also waits until the
 // node has the memory for the copies of the value.
-class ValueRoom {
+class MemoryQuota {
   struct State;
 
  public:
@@ -50,18 +50,18 @@ class ValueRoom {
     size_t bytes() const { return bytes_ == 0 ? kUncountedBytes : bytes_; }
 
    private:
-    friend class ValueRoom;
+    friend class MemoryQuota;
     void Release();
 
     std::shared_ptr<State> state_;
     size_t bytes_ = 0;
-    Headroom::Promise copies_;
+    Headroom::Reservation copies_;
     std::unique_ptr<Share> kept_;
   };
 
   // `scope` and `clock` outlive it.
-  ValueRoom(Scope* scope, Clock* clock, size_t bytes_max, Headroom headroom = {},
-            Headroom::Rank rank = Headroom::Rank::kValues);
+  MemoryQuota(Scope* scope, Clock* clock, size_t bytes_max, Headroom headroom = {},
+              Headroom::Rank rank = Headroom::Rank::kValues);
 
   size_t bytes_max() const { return state_->bytes_max; }
 
@@ -110,25 +110,25 @@ inline Error NeedsRoomError(size_t bytes) {
 // Repeats `attempt` while it fails with NeedsRoom, after `wait(bytes)` has given `share` that room. It gives the share
 // back before it waits, since two that held a part would wait for each other. `share` outlives the call.
 template <class Wait, class Attempt>
-auto WithRoom(Wait wait, ValueRoom::Share* share, Attempt attempt) -> decltype(attempt()) {
+auto WithRoom(Wait wait, MemoryQuota::Share* share, Attempt attempt) -> decltype(attempt()) {
   for (;;) {
     auto result = co_await attempt();
     const NeedsRoom* const needs = result ? nullptr : result.error().template As<NeedsRoom>();
     if (needs == nullptr) co_return result;
     *share = {};
-    Result<ValueRoom::Share> larger = co_await wait(needs->bytes);
+    Result<MemoryQuota::Share> larger = co_await wait(needs->bytes);
     if (!larger) co_return Fail(std::move(larger.error()));
     *share = *std::move(larger);
   }
 }
 
 template <class Attempt>
-auto WithRoom(ValueRoom* room, ValueRoom::Share* share, TimePoint deadline, Attempt attempt) {
+auto WithRoom(MemoryQuota* room, MemoryQuota::Share* share, TimePoint deadline, Attempt attempt) {
   return WithRoom([room, deadline](size_t bytes) { return room->Await(bytes, deadline); }, share, std::move(attempt));
 }
 
 // For memory that is in no room. kOverloaded: the node did not have it by the deadline.
-Async<Result<Headroom::Promise>> AwaitHeadroom(Scope* scope, Clock* clock, Headroom headroom, Headroom::Rank rank,
-                                               size_t bytes, TimePoint deadline);
+Async<Result<Headroom::Reservation>> AwaitHeadroom(Scope* scope, Clock* clock, Headroom headroom, Headroom::Rank rank,
+                                                   size_t bytes, TimePoint deadline);
 
 }  // namespace dynamo

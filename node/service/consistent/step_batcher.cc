@@ -1,4 +1,4 @@
-#include "node/service/consistent/lane.h"
+#include "node/service/consistent/step_batcher.h"
 
 #include <algorithm>
 
@@ -12,7 +12,7 @@ constexpr size_t kStepListBytes = 256u << 10;
 
 }  // namespace
 
-struct Lane::Entry {
+struct StepBatcher::Entry {
   NextStep step;
   Trace trace;
   Scope::Ticket leader = {};
@@ -24,16 +24,16 @@ struct Lane::Entry {
 };
 
 // The steps of one wake-up.
-struct Lane::Flight {
+struct StepBatcher::Flight {
   std::vector<Entry> entries;
   TopologyVersion at;
   TimerId timer = 0;
   size_t ended = 0;
 };
 
-Async<Lane::Outcome> Lane::Decide(NextStep step) {
+Async<StepBatcher::Outcome> StepBatcher::Decide(NextStep step) {
   // A larger one needs a room at each owner.
-  if (BytesOf(step.proposal.step) > ValueRoom::kUncountedBytes) co_return Outcome::kUndecided;
+  if (BytesOf(step.proposal.step) > MemoryQuota::kUncountedBytes) co_return Outcome::kUndecided;
   Scope* const scope = shard_->env.scope;
   if (next_ == nullptr) {
     next_ = std::make_shared<Flight>();
@@ -46,21 +46,21 @@ Async<Lane::Outcome> Lane::Decide(NextStep step) {
   co_return flight->entries[place].outcome;
 }
 
-void Lane::FindReceivers(GroupContext* group, std::vector<NodeId>* receivers) const {
+void StepBatcher::FindReceivers(GroupContext* group, std::vector<NodeId>* receivers) const {
   const Majorities& majorities = group->majorities();
   *receivers = majorities.present;
   if (!majorities.future.empty()) *receivers = majorities.All();
   std::erase_if(*receivers, [this](NodeId owner) { return owner == shard_->self || !shard_->IsUp(owner); });
 }
 
-Lane::Outbox& Lane::OutboxOf(NodeId owner, PartitionId partition) {
+StepBatcher::Outbox& StepBatcher::OutboxOf(NodeId owner, PartitionId partition) {
   Outbox& outbox = outboxes_[{owner, shard_->ShardAt(owner, partition)}];
   outbox.partition = partition;
   return outbox;
 }
 
 // Rule 2.
-Async<> Lane::Propose() {
+Async<> StepBatcher::Propose() {
   shard_->env.scope->trace() = {};
   co_await shard_->env.scope->Yield();
   const std::shared_ptr<Flight> flight = std::exchange(next_, nullptr);
@@ -102,7 +102,7 @@ Async<> Lane::Propose() {
   Settle(flight);
 }
 
-void Lane::AddStep(NodeId owner, const std::shared_ptr<Flight>& flight, size_t place) {
+void StepBatcher::AddStep(NodeId owner, const std::shared_ptr<Flight>& flight, size_t place) {
   const NextStep& step = flight->entries[place].step;
   const GroupId& id = step.group->id;
   Outbox& outbox = OutboxOf(owner, id.partition);
@@ -112,7 +112,7 @@ void Lane::AddStep(NodeId owner, const std::shared_ptr<Flight>& flight, size_t p
   if (outbox.list.size() >= kStepListBytes) Send(owner, &outbox, flight);
 }
 
-void Lane::Send(NodeId owner, Outbox* outbox, std::shared_ptr<Flight> flight) {
+void StepBatcher::Send(NodeId owner, Outbox* outbox, std::shared_ptr<Flight> flight) {
   for (const auto& [group, slot] : outbox->decided)
     AppendStep({group->id.type, group->id.partition, slot, std::nullopt}, &outbox->list);
   outbox->decided.clear();
@@ -129,8 +129,8 @@ void Lane::Send(NodeId owner, Outbox* outbox, std::shared_ptr<Flight> flight) {
   shard_->peers.Call<peer::GroupStepsVoted>(owner, std::move(message), deadline, std::move(on_reply));
 }
 
-void Lane::Count(NodeId owner, const std::vector<size_t>& places, const Result<peer::GroupStepsVoted>& voted,
-                 Flight* flight) {
+void StepBatcher::Count(NodeId owner, const std::vector<size_t>& places, const Result<peer::GroupStepsVoted>& voted,
+                        Flight* flight) {
   const bool is_answered = voted && voted->steps() == places.size();
   for (const size_t place : places) {
     Entry& entry = flight->entries[place];
@@ -149,7 +149,7 @@ void Lane::Count(NodeId owner, const std::vector<size_t>& places, const Result<p
   }
 }
 
-void Lane::Settle(const std::shared_ptr<Flight>& flight) {
+void StepBatcher::Settle(const std::shared_ptr<Flight>& flight) {
   // Rule 10.
   const bool is_current = flight->at == shard_->topology().version;
   StagedSteps staged;
@@ -171,12 +171,12 @@ void Lane::Settle(const std::shared_ptr<Flight>& flight) {
   if (!merging.empty()) shard_->env.scope->Spawn(Merge(flight, std::move(merging), std::move(staged)));
 }
 
-Async<> Lane::Merge(std::shared_ptr<Flight> flight, std::vector<Entry*> entries, StagedSteps staged) {
+Async<> StepBatcher::Merge(std::shared_ptr<Flight> flight, std::vector<Entry*> entries, StagedSteps staged) {
   const Status merged = co_await StagedSteps::Write(shard_, std::move(staged));
   for (Entry* const entry : entries) End(flight.get(), entry, merged ? Outcome::kMerged : Outcome::kDecided);
 }
 
-void Lane::End(Flight* flight, Entry* entry, Outcome outcome) {
+void StepBatcher::End(Flight* flight, Entry* entry, Outcome outcome) {
   entry->is_settled = true;
   entry->outcome = outcome;
   // A silent owner must not keep the step in memory.
@@ -187,7 +187,7 @@ void Lane::End(Flight* flight, Entry* entry, Outcome outcome) {
 
 // ---- Notices
 
-void Lane::OnDecided(GroupContext* group, const Slot& step) {
+void StepBatcher::OnDecided(GroupContext* group, const Slot& step) {
   FindReceivers(group, &receivers_);
   for (const NodeId owner : receivers_) OutboxOf(owner, group->id.partition).decided.emplace_back(group, step);
   if (std::exchange(sends_notices_soon_, true)) return;
@@ -197,7 +197,7 @@ void Lane::OnDecided(GroupContext* group, const Slot& step) {
   });
 }
 
-void Lane::SendNotices() {
+void StepBatcher::SendNotices() {
   for (auto& [to, outbox] : outboxes_) {
     if (!outbox.decided.empty()) Send(to.first, &outbox, nullptr);
   }

@@ -2,8 +2,8 @@
 // message, which also has the notices of earlier steps, and each node handles them with one write and one sync.
 //
 // A message stands for requests to accept, so no rule changes. The leader sends before its own write is visible. That
-// is safe because a term ends with a step that fails, and with the start of the node. A Round decides what the lane
-// leaves.
+// is safe because a term ends with a step that fails, and with the start of the node. A Round decides what the step
+// batcher leaves.
 #pragma once
 
 #include <chrono>
@@ -17,12 +17,12 @@
 
 namespace dynamo::consistent {
 
-class Lane {
+class StepBatcher {
  public:
   static constexpr Duration kNoticeDelay = std::chrono::milliseconds(10);
 
   // `shard` and all groups outlive it.
-  explicit Lane(LocalShard* shard) : shard_(shard) {}
+  explicit StepBatcher(LocalShard* shard) : shard_(shard) {}
 
   struct NextStep {
     GroupContext* group = nullptr;
@@ -60,7 +60,7 @@ class Lane {
   void Send(NodeId owner, Outbox* outbox, std::shared_ptr<Flight> flight);
   static void Count(NodeId owner, const std::vector<size_t>& places, const Result<peer::GroupStepsVoted>& voted,
                     Flight* flight);
-  // Ends the steps that are decided, or that the lane cannot decide.
+  // Ends the steps that are decided, or that the step batcher cannot decide.
   void Settle(const std::shared_ptr<Flight>& flight);
   Async<> Merge(std::shared_ptr<Flight> flight, std::vector<Entry*> entries, StagedSteps staged);
   void End(Flight* flight, Entry* entry, Outcome outcome);

@@ -1,4 +1,4 @@
-#include "node/service/consistent/lane_votes.h"
+#include "node/service/consistent/step_batcher_votes.h"
 
 #include <memory>
 #include <utility>
@@ -67,7 +67,7 @@ void VoteOnSteps(LocalShard* shard, const peer::GroupSteps& message, const FindG
     }
     const Proposal proposal{listed.slot.term,
                             {listed.slot.head, std::make_shared<const Bytes>(*listed.writes), nullptr}};
-    if (group != nullptr && !is_full && listed.writes->size() <= ValueRoom::kUncountedBytes &&
+    if (group != nullptr && !is_full && listed.writes->size() <= MemoryQuota::kUncountedBytes &&
         group->acceptor.TryStore(proposal, at, &staged)) {
       together.push_back(steps++);
     } else {

@@ -1,4 +1,4 @@
-#include "node/service/base/value_room.h"
+#include "node/service/base/memory_quota.h"
 
 namespace dynamo {
 
@@ -11,7 +11,7 @@ Error NoRoomInTime() {
 }  // namespace
 
 // A place among those that wait.
-class ValueRoom::Turn {
+class MemoryQuota::Turn {
  public:
   Turn(std::shared_ptr<State> state, size_t bytes, Scope* scope)
       : state_(std::move(state)), queue_(&state_->QueueOf(bytes)), tenant_(scope->trace().tenant), event_(*scope) {
@@ -43,11 +43,11 @@ class ValueRoom::Turn {
   size_t taken_ = 0;
 };
 
-void ValueRoom::Queue::WakeFirst() {
+void MemoryQuota::Queue::WakeFirst() {
   if (!waiting.empty()) waiting.front()->Set();
 }
 
-ValueRoom::Share& ValueRoom::Share::operator=(Share&& other) noexcept {
+MemoryQuota::Share& MemoryQuota::Share::operator=(Share&& other) noexcept {
   const Share before(std::move(*this));
   state_ = std::move(other.state_);
   bytes_ = other.bytes_;
@@ -56,14 +56,14 @@ ValueRoom::Share& ValueRoom::Share::operator=(Share&& other) noexcept {
   return *this;
 }
 
-void ValueRoom::Share::Release() {
+void MemoryQuota::Share::Release() {
   if (state_ == nullptr || bytes_ == 0) return;
   Queue& queue = state_->QueueOf(bytes_);
   queue.taken -= bytes_;
   queue.WakeFirst();
 }
 
-bool ValueRoom::Share::Grow(size_t bytes) {
+bool MemoryQuota::Share::Grow(size_t bytes) {
   if (bytes <= this->bytes()) return true;
   Queue& queue = state_->QueueOf(bytes);
   const size_t own = &queue == &state_->QueueOf(bytes_) ? bytes_ : 0;
@@ -76,14 +76,14 @@ bool ValueRoom::Share::Grow(size_t bytes) {
   return true;
 }
 
-ValueRoom::ValueRoom(Scope* scope, Clock* clock, size_t bytes_max, Headroom headroom, Headroom::Rank rank)
+MemoryQuota::MemoryQuota(Scope* scope, Clock* clock, size_t bytes_max, Headroom headroom, Headroom::Rank rank)
     : scope_(scope), clock_(clock), state_(std::make_shared<State>()) {
   state_->bytes_max = bytes_max;
   state_->headroom = std::move(headroom);
   state_->rank = rank;
 }
 
-Async<Result<ValueRoom::Share>> ValueRoom::Await(size_t bytes, TimePoint deadline) {
+Async<Result<MemoryQuota::Share>> MemoryQuota::Await(size_t bytes, TimePoint deadline) {
   Share share = TakeNothing();
   const bool large = bytes > kSmallBytes;
   if (!large && share.Grow(bytes)) co_return share;
@@ -94,7 +94,7 @@ Async<Result<ValueRoom::Share>> ValueRoom::Await(size_t bytes, TimePoint deadlin
   }
   turn.Take(bytes);
   share.bytes_ = bytes;
-  Result<Headroom::Promise> copies =
+  Result<Headroom::Reservation> copies =
       co_await AwaitHeadroom(scope_, clock_, state_->headroom, state_->rank, kCopies * bytes, deadline);
   if (!copies) co_return Fail(std::move(copies.error()));
   share.copies_ = *std::move(copies);
@@ -103,14 +103,14 @@ Async<Result<ValueRoom::Share>> ValueRoom::Await(size_t bytes, TimePoint deadlin
   co_return share;
 }
 
-ValueRoom::Share ValueRoom::TakeNothing() {
+MemoryQuota::Share MemoryQuota::TakeNothing() {
   Share share;
   share.state_ = state_;
   return share;
 }
 
-// Most values are far smaller than the guess, so it has no promise.
-ValueRoom::Share ValueRoom::TakeGuess() {
+// Most values are far smaller than the guess, so it has no reservation.
+MemoryQuota::Share MemoryQuota::TakeGuess() {
   Share share = TakeNothing();
   if (state_->small.waiting.empty() && state_->Fits(kSmallBytes, /*own=*/0) && !state_->headroom.is_short()) {
     state_->small.taken += kSmallBytes;
@@ -120,10 +120,10 @@ ValueRoom::Share ValueRoom::TakeGuess() {
 }
 
 // No event tells that a flush or another thread has freed memory.
-Async<Result<Headroom::Promise>> AwaitHeadroom(Scope* scope, Clock* clock, Headroom headroom, Headroom::Rank rank,
-                                               size_t bytes, TimePoint deadline) {
-  for (Headroom::Promise promise;;) {
-    if (headroom.Grow(&promise, rank, bytes)) co_return promise;
+Async<Result<Headroom::Reservation>> AwaitHeadroom(Scope* scope, Clock* clock, Headroom headroom, Headroom::Rank rank,
+                                                   size_t bytes, TimePoint deadline) {
+  for (Headroom::Reservation reservation;;) {
+    if (headroom.Grow(&reservation, rank, bytes)) co_return reservation;
     if (clock->Now() >= deadline) co_return Fail(NoRoomInTime());
     co_await SleepUntil(*scope, *clock, std::min(deadline, clock->Now() + Headroom::kAskAgainAfter), Phase::kQueue);
   }

@@ -1,4 +1,4 @@
-// An owner's side of the Lane: takes the steps and notices of one message with one write and one sync.
+// An owner's side of the StepBatcher: takes the steps and notices of one message with one write and one sync.
 #pragma once
 
 #include <functional>

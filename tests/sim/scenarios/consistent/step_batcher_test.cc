@@ -16,7 +16,7 @@ SimClusterConfig ThreeOwners(std::string_view bug = kNoBug) {
   return config;
 }
 
-TEST(Lane, LeaderCountsItselfOnlyAfterItsSync) {
+TEST(StepBatcher, LeaderCountsItselfOnlyAfterItsSync) {
   for (const std::string_view bug : {kNoBug, std::string_view("lane-leader-unsynced")}) {
     SimClusterConfig config = ThreeOwners(bug);
     config.disk.memtable_min = config.disk.memtable_max = 0us;
@@ -30,7 +30,7 @@ TEST(Lane, LeaderCountsItselfOnlyAfterItsSync) {
   }
 }
 
-TEST(Lane, EachOwnerMergesTheLastStep) {
+TEST(StepBatcher, EachOwnerMergesTheLastStep) {
   ConsistentCluster cluster(ThreeOwners());
   const Bytes context = Must(cluster.Put(0, Seat(0), "first")).context;
   Must(cluster.Put(0, Seat(0), "last", context));
@@ -39,7 +39,7 @@ TEST(Lane, EachOwnerMergesTheLastStep) {
     EXPECT_EQ(*cluster.StoredAt(owner, Seat(0)), *cluster.StoredAt(cluster.WalkOf(Seat(0))[0], Seat(0)));
 }
 
-TEST(Lane, OwnerThatHasMissedStepsStandsInForASilentOneAtOnce) {
+TEST(StepBatcher, OwnerThatHasMissedStepsStandsInForASilentOneAtOnce) {
   ConsistentCluster cluster(ThreeOwners());
   const std::vector<size_t> owners = cluster.WalkOf(Seat(0));
   Bytes context = Must(cluster.Put(owners[0], Seat(0), "first")).context;

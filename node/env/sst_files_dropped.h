@@ -1,4 +1,4 @@
-// What a store leaves if it has dropped damaged tables, or a part of its log, while it was opened.
+// What a store leaves if it has dropped damaged SST files, or a part of its log, while it was opened.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 namespace dynamo {
 
 // In ColumnFamily::kMeta: column families may no longer agree. LoadIdentity deletes it.
-inline constexpr const char* kTablesDroppedKey = "tables_dropped";
+inline constexpr const char* kSstFilesDroppedKey = "tables_dropped";
 
 // In ColumnFamily::kMeta: the volume lacks writes that were synced. The store sets it if its log has lost some.
 inline constexpr const char* kRolledBackKey = "rolled_back";
