@@ -6,7 +6,7 @@ add_subdirectory(adapter)
 add_subdirectory(api)
 
 # A library without main.cc, so that tests can start nodes.
-file(GLOB node_sources CONFIGURE_DEPENDS "*.cc")
+file(GLOB node_sources CONFIGURE_DEPENDS "*.cc" "config/*.cc" "resources/*.cc")
 list(FILTER node_sources EXCLUDE REGEX "/main\\.cc$")
 add_library(dynamo_node STATIC ${node_sources})
 target_include_directories(dynamo_node PUBLIC "${PROJECT_SOURCE_DIR}")

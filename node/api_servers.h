@@ -16,7 +16,7 @@
 #include "node/api/net/strangers.h"
 #include "node/api/redis/redis_client.h"
 #include "node/api/riak/http/http_api.h"
-#include "node/config.h"
+#include "node/config/config.h"
 #include "node/env/async/async.h"
 #include "node/env/handler/admin_handler.h"
 #include "node/env/shard_link.h"

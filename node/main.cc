@@ -20,10 +20,10 @@
 #include "node/adapter/host/allocator.h"
 #include "node/adapter/host/service_manager.h"
 #include "node/adapter/host/stderr_log.h"
-#include "node/config.h"
-#include "node/descriptors.h"
+#include "node/config/config.h"
 #include "node/local_folder.h"
 #include "node/node.h"
+#include "node/resources/descriptors.h"
 
 namespace {
 

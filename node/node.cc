@@ -17,7 +17,7 @@
 #include "node/adapter/host/machine.h"
 #include "node/adapter/rocksdb/rocksdb_metrics.h"
 #include "node/env/async/job.h"
-#include "node/sizing.h"
+#include "node/resources/sizing.h"
 #include "node/version.h"
 
 namespace dynamo {

@@ -22,14 +22,14 @@
 #include "node/api/riak/request_stats.h"
 #include "node/api/usage/large_calls.h"
 #include "node/api_servers.h"
-#include "node/config.h"
-#include "node/descriptors.h"
-#include "node/memory_guard.h"
-#include "node/memory_metrics.h"
+#include "node/config/config.h"
+#include "node/resources/descriptors.h"
+#include "node/resources/memory_guard.h"
+#include "node/resources/memory_metrics.h"
+#include "node/resources/sizing.h"
 #include "node/security.h"
 #include "node/service/node_service.h"
 #include "node/shard_thread.h"
-#include "node/sizing.h"
 
 namespace dynamo {
 

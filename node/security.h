@@ -13,7 +13,7 @@
 #include "node/api/audit/audit_trail.h"
 #include "node/api/auth/client_auth.h"
 #include "node/api/net/client_register.h"
-#include "node/config.h"
+#include "node/config/config.h"
 
 namespace dynamo {
 

@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "node/descriptors.h"
+#include "node/resources/descriptors.h"
 
 namespace dynamo {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "common/base/check.h"
-#include "node/config.h"
+#include "node/config/config.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dynamo;

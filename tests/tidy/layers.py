@@ -15,6 +15,7 @@ _ENV = ("node/env",) + _PROTOCOL
 
 _ADAPTER_USES = ("common/aws", "common/http", "common/s3", "common/kube", "common/tls") + _ENV
 _API_USES = ("common/admin", "common/aws", "common/tls", "common/users") + _ENV
+_CONFIG_USES = ("node/adapter", "node/api", "node/service", "common") + _ENV
 
 FILES_MAX = 40  # In one folder of the product.
 
@@ -56,7 +57,9 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
     **_rows("node/adapter", _ADAPTER_USES, "loop", "backup host tcp", "rocksdb"),
     "node/api": ("node/api/net",) + _API_USES,
     **_rows("node/api", ("node/api/api_env.h",) + _API_USES, "audit net", "auth http usage", "dynamodb redis riak", "admin"),
-    "node": ("node", "common"),  # main.cc, node.cc and config.cc connect everything.
+    "node/config": ("node/config", "node/version.h") + _CONFIG_USES,
+    "node/resources": ("node/resources", "node/config", "node/api_servers.h") + _CONFIG_USES,
+    "node": ("node", "common"),  # main.cc and node.cc connect everything.
     # The operator's decisions need no network; its actions need both clients.
     "operator/certificates": ("operator/certificates", "common/tls") + _BASE,
     "operator/cluster": ("operator/cluster", "operator/certificates", "common/kube", "common/admin", "common/users") + _BASE,
@@ -66,7 +69,7 @@ MAY_INCLUDE: dict[str, tuple[str, ...]] = {
 }
 
 # Libraries that only some layers may use: (include prefix, layers, reason).
-_ABOVE_PROTOCOL = ("node/env", "node/service", "node/adapter", "node/api", "node", "tools", "tests")
+_ABOVE_PROTOCOL = ("node/env", "node/service", "node/adapter", "node/api", "node/config", "node/resources", "node", "tools", "tests")
 LIBRARY_LAYERS: tuple[tuple[str, tuple[str, ...], str], ...] = (
     ("boost/asio", ("common/admin", "common/asio", "common/s3", "common/status", "operator") + _ABOVE_PROTOCOL,
      "core and protocol have no I/O; Asio may be used from node/env upwards"),

@@ -1,4 +1,4 @@
-#include "node/config.h"
+#include "node/config/config.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "node/config_settings.h"
+#include "node/config/config_settings.h"
 #include "tests/unit/node/fake_invocation.h"
 
 namespace dynamo {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/config.h"
+#include "node/config/config.h"
 
 namespace dynamo {
 

@@ -1,4 +1,4 @@
-#include "node/local_settings.h"
+#include "node/config/local_settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "node/sizing.h"
+#include "node/resources/sizing.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

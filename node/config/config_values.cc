@@ -12,7 +12,7 @@
 
 #include "common/base/text.h"
 #include "common/base/units.h"
-#include "node/config_settings.h"
+#include "node/config/config_settings.h"
 
 namespace dynamo {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "node/config_settings.h"
+#include "node/config/config_settings.h"
 
 namespace dynamo {
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/config_settings.h"
+#include "node/config/config_settings.h"
 
 namespace dynamo {
 namespace {

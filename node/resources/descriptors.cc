@@ -1,4 +1,4 @@
-#include "node/descriptors.h"
+#include "node/resources/descriptors.h"
 
 #include <sys/stat.h>
 

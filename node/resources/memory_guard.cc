@@ -1,4 +1,4 @@
-#include "node/memory_guard.h"
+#include "node/resources/memory_guard.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "node/local_settings.h"
+#include "node/config/local_settings.h"
 
 #include <fmt/format.h>
 

@@ -10,7 +10,7 @@
 #include "node/api_servers.h"
 #include "node/env/async/scope.h"
 #include "node/env/clock.h"
-#include "node/sizing.h"
+#include "node/resources/sizing.h"
 
 namespace dynamo {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/base/metrics.h"
-#include "node/sizing.h"
+#include "node/resources/sizing.h"
 
 namespace dynamo {
 

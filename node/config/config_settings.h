@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "node/config.h"
+#include "node/config/config.h"
 
 namespace dynamo {
 

@@ -8,7 +8,7 @@
 
 #include "node/adapter/host/machine.h"
 #include "node/adapter/rocksdb/rocksdb_options.h"
-#include "node/config.h"
+#include "node/config/config.h"
 
 namespace dynamo {
 

@@ -1,4 +1,4 @@
-#include "node/config.h"
+#include "node/config/config.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -14,9 +14,9 @@
 #include "common/cli/generate_option.h"
 #include "common/users/secrets_folder.h"
 #include "node/adapter/host/kubernetes_seeds.h"
-#include "node/config_settings.h"
+#include "node/config/config_settings.h"
+#include "node/config/local_settings.h"
 #include "node/core/table/definition.h"
-#include "node/local_settings.h"
 #include "node/version.h"
 
 namespace dynamo {

@@ -1,4 +1,4 @@
-#include "node/config_settings.h"
+#include "node/config/config_settings.h"
 
 #include <algorithm>
 #include <array>

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "common/yaml/load.h"
-#include "node/config_settings.h"
+#include "node/config/config_settings.h"
 
 namespace dynamo {
 namespace {

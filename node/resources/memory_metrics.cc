@@ -1,4 +1,4 @@
-#include "node/memory_metrics.h"
+#include "node/resources/memory_metrics.h"
 
 #include <algorithm>
 #include <string>
