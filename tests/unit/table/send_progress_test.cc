@@ -18,10 +18,10 @@ class SendProgressTest : public testing::Test {
   static constexpr TimePoint kStart = TimePoint() + std::chrono::hours(1), kLater = kStart + std::chrono::hours(1);
   static constexpr Duration kFirstPause = std::chrono::milliseconds(50);
 
-  static Mark At(uint64_t position) {
-    Mark mark;
-    mark.through = position;
-    return mark;
+  static ReplicationProgress At(uint64_t position) {
+    ReplicationProgress progress;
+    progress.through = position;
+    return progress;
   }
 
   // The receiver has answered with position 10, and no batch is in flight.
@@ -96,7 +96,7 @@ TEST_F(SendProgressTest, AHeldSenderMustNotSend) {
   EXPECT_DEATH(In(kBackingOff).OnSent(At(20), false), "is_held");
 }
 
-TEST_F(SendProgressTest, ABatchThatContinuesNoMarkTravelsAlone) {
+TEST_F(SendProgressTest, ABatchThatContinuesNoProgressTravelsAlone) {
   SendProgress progress;
   progress.OnSent(At(20), false);
   EXPECT_EQ(progress.Next(kStart, false), Action::kAwaitAnswer);
