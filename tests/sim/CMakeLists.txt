@@ -13,7 +13,8 @@ find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 get_target_property(service_sources dynamo_service SOURCES)
 list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc" "${PROJECT_SOURCE_DIR}/node/core/redis/key_value.cc")
 file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")
-foreach(part IN ITEMS exchange fence item_writer own_replica procedures replica_record replication seals stream_shards)
+foreach(part IN ITEMS exchange fence global/send_progress item_writer own_replica procedures replica_record replication seals
+                      stream_shards)
   list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/table/${part}.cc")
 endforeach()
 list(APPEND service_sources ${consistent_sources}

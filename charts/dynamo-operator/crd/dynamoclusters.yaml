@@ -363,18 +363,12 @@ spec:
                     site-port: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     seeds: {x-kubernetes-preserve-unknown-fields: true, description: See docs/reference/settings.md.}
                     seeds-dns: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    seed-retry-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    seed-retry-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    gossip-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    gossip-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    create-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     probe-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     probe-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     suspicion-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     clock-ahead-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     shards: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     memory-budget-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    clock-cache-entries: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     background-bytes-per-second-min: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     sync-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     sst-file-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
@@ -383,7 +377,6 @@ spec:
                     siblings-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     request-timeout-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     replica-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    hedge-after-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     requests-in-flight-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     hint-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     hint-retry-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
@@ -392,8 +385,6 @@ spec:
                     departure-grace-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     reap-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     reap-age-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    reap-clock-entries-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
-                    reap-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     stream-retention-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     stream-split-records-per-second: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
                     stream-split-bytes: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
@@ -402,7 +393,6 @@ spec:
                     dynamodb-enforce-throughput: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     site-queue-bytes-max: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     site-member-wait-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
-                    site-compare-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-credentials-folder: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     backup-s3-endpoint: {x-kubernetes-int-or-string: true, pattern: "^$|^(?i:https?)://|[$][(]", description: See docs/reference/settings.md.}
                     backup-s3-region: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
@@ -424,6 +414,16 @@ spec:
                     dynamodb-allowed-origins: {x-kubernetes-preserve-unknown-fields: true, pattern: "^$|^[*]$|://|[$][(]", description: See docs/reference/settings.md.}
                     volumes-encrypted: {x-kubernetes-preserve-unknown-fields: true, pattern: "^(?i:true|false)$|[$][(]", description: See docs/reference/settings.md.}
                     tls-reload-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    seed-retry-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    seed-retry-max-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    gossip-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    gossip-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    create-timeout-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    clock-cache-entries: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
+                    hedge-after-min-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    reap-clock-entries-max: {x-kubernetes-int-or-string: true, pattern: "^[0-9]|[$][(]", description: See docs/reference/settings.md.}
+                    reap-bytes-per-second: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
+                    site-compare-interval-ms: {x-kubernetes-int-or-string: true, description: See docs/reference/settings.md.}
                     # End of the settings.
                 pod:
                   type: object

@@ -33,7 +33,7 @@ void RemoveReplica(ReplicaId id, Replication* replication);
 void RemoveLostReplica(ReplicaId id, Replication* replication);
 void SetPhase(ReplicaId id, ReplicaPhase phase, Replication* replication);
 
-// Gives the schema the shared shared schema, as far as its indexes allow that now. A table whose replica was removed,
+// Brings the local schema to the shared one, as far as its indexes allow that now. A table whose replica was removed,
 // or is the only one, is no longer global; it is deleted if that replica was joining or leaving. A replica that would
 // leave no sound one behind stays (rule G22). Added indexes have no ids.
 void Conclude(Definition* definition);
