@@ -18,7 +18,7 @@ enum class ColumnFamily : uint8_t {
   kHints = 1,
   kMeta = 2,
   kElements = 3,  // Elements of large sets and hashes; see service/records/records.h.
-  kNames = 4,     // The key index (service/replica/key_index.h), and above it the journals (service/journal).
+  kNames = 4,     // The key index (service/replica/key_index_and_stubs.h), and above it the journals (service/journal).
 };
 inline constexpr size_t kColumnFamilies = 5;
 

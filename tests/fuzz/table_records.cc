@@ -17,11 +17,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ByteReader in(input);
   Sibling stored;
   stored.content.value = in.String();
-  table::Surroundings surroundings{table::Layout(8)};
-  const std::vector<table::KeyName> names{surroundings.layout.Fence(0), surroundings.layout.CatalogHead()};
+  table::ProcedureContext context{table::Layout(8)};
+  const std::vector<table::KeyName> names{context.layout.Fence(0), context.layout.CatalogHead()};
   const consistent::Objects objects{{names[0], {}}, {names[1], consistent::ObjectOfChange(1, stored)}};
   const consistent::Page page{{{"key", stored}}, {}};
   consistent::View view(&names, &objects, 2, 0, &page);
-  static_cast<void>(RunProcedure(in.Raw(in.remaining()), &view, &surroundings));
+  static_cast<void>(RunProcedure(in.Raw(in.remaining()), &view, &context));
   return 0;
 }

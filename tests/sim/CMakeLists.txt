@@ -13,13 +13,13 @@ find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 get_target_property(service_sources dynamo_service SOURCES)
 list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc" "${PROJECT_SOURCE_DIR}/node/core/redis/key_value.cc")
 file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")
-foreach(part IN ITEMS exchange fence global/send_progress item_writer own_replica procedures replica_record replication seals
-                      stream_shards)
+foreach(part IN ITEMS exchange fence global/replica_stamps_and_outbox global/send_progress item_writer procedures replica_record
+                      replication seals stream_shards)
   list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/table/${part}.cc")
 endforeach()
 list(APPEND service_sources ${consistent_sources}
   "${PROJECT_SOURCE_DIR}/node/protocol/log_files.cc" "${PROJECT_SOURCE_DIR}/node/protocol/log_spans.cc"
-  "${PROJECT_SOURCE_DIR}/node/core/topology/site_change.cc")
+  "${PROJECT_SOURCE_DIR}/node/core/topology/site_change_and_pairing.cc")
 foreach(part IN ITEMS redis_batch commands/redis_copy_commands redis_requests redis_session)
   list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/api/redis/${part}.cc")
 endforeach()

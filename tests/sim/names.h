@@ -1,4 +1,4 @@
-// The directory of names (node/service/replica/key_index.h) on a simulated disk.
+// The directory of names (node/service/replica/key_index_and_stubs.h) on a simulated disk.
 #pragma once
 
 #include <string>

@@ -43,7 +43,7 @@ template <class... Arguments>
 tl::unexpected<Error> InvalidValues(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
   return Fail(table::InvalidParameter(fmt::vformat(text, fmt::make_format_args(arguments...))));
 }
-inline tl::unexpected<Error> Detected(Error error) {
+inline tl::unexpected<Error> AsValidationError(Error error) {
   if (error.code == Errc::kInvalidArgument && error.As<Exception>() == nullptr)
     error.message.insert(0, "1 validation error detected: ");
   return Fail(std::move(error));

@@ -21,8 +21,8 @@ Async<Answer> UpdateItem(Request* request);
 Async<Answer> DeleteItem(Request* request);
 Async<Answer> GetItem(Request* request);
 // `known`: the members of the shape of `given`. A write in a transaction has no `return_values`.
-Result<table::WriteItem> ReadWrite(table::WriteItem::Kind kind, Parameter given, std::span<const ShapeMember> known,
-                                   Parameter return_values = Parameter());
+Result<table::WriteItem> ParseWriteRequest(table::WriteItem::Kind kind, Parameter given,
+                                           std::span<const ShapeMember> known, Parameter return_values = Parameter());
 inline bool ReturnsOnFailure(Parameter write) {
   return write["ReturnValuesOnConditionCheckFailure"].text() == "ALL_OLD";
 }

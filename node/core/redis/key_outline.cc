@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/redis/key_value.h"
-#include "node/core/redis/large_key.h"
 
 namespace dynamo::redis {
 

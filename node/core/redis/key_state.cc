@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "node/core/redis/consistent/directory.h"
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/redis/numbers.h"
 
 namespace dynamo::redis {

@@ -21,7 +21,7 @@ class KeyState {
   // What the object's siblings give together, without what has expired at `now`, by the wall clock. Of a divided key
   // no field is here.
   KeyState(const Object& object, WallMicros now);
-  // A large hash or set of which only these fields are here. `head`: see large_key.h.
+  // A large hash or set of which only these fields are here. `head`: see hash_and_set_parts.h.
   KeyState(const Object& head, Fields some, WallMicros now);
   // The same for a divided key (consistent/directory.h). `others`: the number and bytes of the remaining fields.
   KeyState(const Object& divided, Fields some, const FieldsSummary& others, WallMicros now);

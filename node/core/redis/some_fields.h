@@ -1,4 +1,4 @@
-// What commands need of a large hash or set (large_key.h), and what is read for them.
+// What commands need of a large hash or set (hash_and_set_parts.h), and what is read for them.
 #pragma once
 
 #include <cstdint>

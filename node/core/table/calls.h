@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "node/core/table/change_consumers.h"
 #include "node/core/table/fence.h"
-#include "node/core/table/followers.h"
 #include "node/core/table/indexes.h"
 
 namespace dynamo::table {

@@ -51,7 +51,7 @@ void Exchange::AdoptTerms() {
   for (const ReplicaId other : terms_.others) {
     if (record_->Find(other) == nullptr) record_->others.push_back({other});
   }
-  record_->CountChange(surroundings_->leader_epoch);
+  record_->CountChange(context_->leader_epoch);
   record_->Trim();
   NoteSeeded();
 }
@@ -172,7 +172,7 @@ Status Exchange::AddPage(bool only_hash, Batch* batch) const {
 Result<ReplicaRecord> Exchange::Serve(const Acknowledge& acknowledge) {
   view_->UseReserve();
   const std::optional<ReplicationProgress>& cursor = acknowledge.cursor;
-  if (acknowledge.leader_epoch != surroundings_->leader_epoch)
+  if (acknowledge.leader_epoch != context_->leader_epoch)
     return Fail(Errc::kUnavailable, "another node leads the partition");
   if (!record_) return Fail(Errc::kUnavailable, "the partition has lost its record");
   ReplicaRecord::Other* const other = record_->Find(acknowledge.receiver);
@@ -204,8 +204,7 @@ Result<Arrived> Exchange::Serve(Arrive arrive) {
     view_->UseReserve();
   }
   if (record_)
-    surroundings_->replica_news = {terms_.id, record_->end, arrive.batch.opens_term ? arrive.sender : 0,
-                                   record_->stale};
+    context_->replica_news = {terms_.id, record_->end, arrive.batch.opens_term ? arrive.sender : 0, record_->stale};
   return Arrived{*outcome, *stored, sender != nullptr ? sender->progress : std::nullopt, view_->now()};
 }
 
@@ -221,7 +220,7 @@ Status Exchange::CheckWellFormed(const Batch& batch) const {
     const Item key = entry.item.empty() ? KeyAttributesOf(schema_.key, entry.key).value_or(Item()) : Item();
     const KeyName& name = view_->names()[1 + i];
     if (name.key != entry.key ||
-        surroundings_->layout.NameOf(schema_, nullptr, entry.item.empty() ? key : entry.item) != name)
+        context_->layout.NameOf(schema_, nullptr, entry.item.empty() ? key : entry.item) != name)
       return Malformed("key");
   }
   return {};
@@ -247,8 +246,7 @@ Result<Arrived::Outcome> Exchange::Admit(const Arrive& arrive) {
   if (!locked) return Fail(locked.error());
   if (*locked) return kLocked;
   const bool has_copies = schema_.stream || std::ranges::any_of(schema_.indexes, &Index::global);
-  return has_copies && !batch.entries.empty() && surroundings_->feed_delay > kFeedDelayOfArrivalsMax ? kBusy
-                                                                                                     : kAccepted;
+  return has_copies && !batch.entries.empty() && context_->feed_delay > kFeedDelayOfArrivalsMax ? kBusy : kAccepted;
 }
 
 // Rule G5.
@@ -265,7 +263,7 @@ Result<bool> Exchange::AnyIsLocked(const Batch& batch) const {
     if (std::ranges::count(fence_.locks, locked, &Lock::item) == 0) continue;
     const Result<bool> wins = Wins(item, batch.entries[item - 1]);
     if (!wins) return wins;
-    if (*wins && surroundings_->waiters != nullptr) surroundings_->waiters->Add(locked, 0);
+    if (*wins && context_->waiters != nullptr) context_->waiters->Add(locked, 0);
     any |= *wins;
   }
   return any;
@@ -291,7 +289,7 @@ Result<uint64_t> Exchange::StoreEntries(std::vector<BatchEntry> entries) {
     fits_into_reserve &= FitsIntoReserve(change);
     replica_->OnChange(change, OwnReplica::Origin::kOtherSite);
     writer_->Store(std::move(change), view_->NextStamp());
-    if (surroundings_->waiters != nullptr) surroundings_->waiters->Remove(LockedItem(name), 0);
+    if (context_->waiters != nullptr) context_->waiters->Remove(LockedItem(name), 0);
     ++stored;
   }
   if (fits_into_reserve) view_->CountAsDeletion();
@@ -313,8 +311,8 @@ Result<DeleteMarkersPurged> Exchange::Serve(const PurgeDeleteMarkers& purge) {
     const bool is_early = delete_marker->time > std::min(view_->now(), purge.slowest_clock);
     purged.has_early |= delete_marker->position <= bound && is_early;
     if (delete_marker->position > bound || is_early) continue;
-    view_->PutTombstone(surroundings_->layout.DeleteMarker(terms_.id, key));
-    record_->CountChange(surroundings_->leader_epoch);
+    view_->PutTombstone(context_->layout.DeleteMarker(terms_.id, key));
+    record_->CountChange(context_->leader_epoch);
     record_->purged = std::max(record_->purged, delete_marker->time);
     for (ReplicaRecord::Other& other : record_->others) other.needed = std::max(other.needed, delete_marker->position);
   }

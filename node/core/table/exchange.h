@@ -3,8 +3,8 @@
 #pragma once
 
 #include "node/core/table/exchange_calls.h"
+#include "node/core/table/global/replica_stamps_and_outbox.h"
 #include "node/core/table/item_writer.h"
-#include "node/core/table/own_replica.h"
 
 namespace dynamo::table {
 
@@ -12,10 +12,10 @@ namespace dynamo::table {
 class Exchange {
  public:
   // All outlive it. The schema is that of a global table, and the call's first key is the fence.
-  Exchange(consistent::View* view, Surroundings* surroundings, const Schema& schema, Fence& fence, ItemWriter* writer,
+  Exchange(consistent::View* view, ProcedureContext* context, const Schema& schema, Fence& fence, ItemWriter* writer,
            OwnReplica* replica)
       : view_(view),
-        surroundings_(surroundings),
+        context_(context),
         schema_(schema),
         terms_(*schema.replica),
         fence_(fence),
@@ -49,7 +49,7 @@ class Exchange {
   Result<uint64_t> StoreEntries(std::vector<BatchEntry> entries);
 
   consistent::View* view_;
-  Surroundings* surroundings_;
+  ProcedureContext* context_;
   const Schema& schema_;
   const ReplicaTerms& terms_;
   Fence& fence_;

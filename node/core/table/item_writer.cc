@@ -71,7 +71,7 @@ void ItemWriter::PlanRecord(std::string_view old, bool expires, ItemChange* chan
 bool ItemWriter::IsLate(const std::vector<IndexChange>& changes) const {
   return std::ranges::any_of(changes, [this](const IndexChange& change) {
     const ParkedTarget* const parked = fence_.Parked(PartitionIn(change.bucket, change.key));
-    return surroundings_->feed_delay > Duration(ParkedTarget::kLateMicros) ||
+    return context_->feed_delay > Duration(ParkedTarget::kLateMicros) ||
            (parked != nullptr && AreApart(parked->parked_us, view_->now(), ParkedTarget::kLateMicros));
   });
 }
@@ -79,8 +79,8 @@ bool ItemWriter::IsLate(const std::vector<IndexChange>& changes) const {
 // A deletion may add a small record.
 Status ItemWriter::CheckTargetsHaveSpace(const std::vector<IndexChange>& changes, bool deletes) const {
   for (const IndexChange& change : changes) {
-    if (change.deletes || (deletes && change.record.size() <= kSmallRecordBytes) || !surroundings_->is_full) continue;
-    if (surroundings_->is_full(PartitionIn(change.bucket, change.key)))
+    if (change.deletes || (deletes && change.record.size() <= kSmallRecordBytes) || !context_->is_full) continue;
+    if (context_->is_full(PartitionIn(change.bucket, change.key)))
       return Fail(Errc::kReadOnly, "the disks of too many owners of the table's stream or global index are full");
   }
   return {};
@@ -121,12 +121,11 @@ void ItemWriter::Log(const KeyName& name, std::string_view value, Stamp stamp, s
       Encode(FeedEntry{Item(value), std::move(relayed), {}, Logged{std::max<Stamp>(stamp, 1), name.bucket, name.key}});
   view_->CountLogged(entry.size());
   AppendEntry(std::move(entry));
-  if (DropFailedReaders(*view_, surroundings_->backlog_max, &fence_))
-    view_->Put(layout_.Fence(partition()), Encode(fence_));
+  if (DropFailedReaders(*view_, context_->backlog_max, &fence_)) view_->Put(layout_.Fence(partition()), Encode(fence_));
 }
 
 void ItemWriter::AppendEntry(Bytes entry) {
-  surroundings_->added_to_feed = true;
+  context_->added_to_feed = true;
   view_->Put(layout_.FeedEntry(partition(), view_->version(), NextCount()), std::move(entry));
 }
 

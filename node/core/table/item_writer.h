@@ -18,8 +18,8 @@ bool FitsIntoReserve(const ItemChange& change);
 class ItemWriter {
  public:
   // All outlive it. The fence is that of the partition of the call's first key.
-  ItemWriter(consistent::View* view, Surroundings* surroundings, const Schema& schema, Fence& fence)
-      : view_(view), surroundings_(surroundings), layout_(surroundings->layout), schema_(schema), fence_(fence) {}
+  ItemWriter(consistent::View* view, ProcedureContext* context, const Schema& schema, Fence& fence)
+      : view_(view), context_(context), layout_(context->layout), schema_(schema), fence_(fence) {}
 
   // The result has a change unless its outcome is kIndexesBehind. `updated`: the item to which the client's update was
   // applied, or empty; nullopt: the keys of indexes are not checked. Errors as CheckIndexKeys and
@@ -49,7 +49,7 @@ class ItemWriter {
   void AppendEntry(Bytes entry);
 
   consistent::View* view_;
-  Surroundings* surroundings_;
+  ProcedureContext* context_;
   Layout layout_;
   const Schema& schema_;
   Fence& fence_;

@@ -28,8 +28,8 @@ Error DeletionsWait() {
 // One run of a procedure.
 class ProcedureRun {
  public:
-  ProcedureRun(std::string_view arguments, consistent::View* view, Surroundings* surroundings)
-      : in_(arguments), view_(view), surroundings_(surroundings), layout_(surroundings->layout) {}
+  ProcedureRun(std::string_view arguments, consistent::View* view, ProcedureContext* context)
+      : in_(arguments), view_(view), context_(context), layout_(context->layout) {}
 
   consistent::Reply Dispatch() {
     switch (static_cast<Verb>(in_.U8())) {
@@ -87,9 +87,9 @@ class ProcedureRun {
 
   Status OpenReplica(Verb verb) {
     const bool is_of_client = verb != Verb::kSweep && verb < Verb::kAdopt;
-    if (is_of_client && surroundings_->replicas_are_lost) return CheckServes(ReplicaPhase::kStale);
+    if (is_of_client && context_->replicas_are_lost) return CheckServes(ReplicaPhase::kStale);
     if (!NeedsReplica(verb)) return is_of_client ? CheckServes(schema_.replica->phase) : Status();
-    if (Status read = replica_.emplace(view_, surroundings_).Read(schema_.replica->id); !read) return read;
+    if (Status read = replica_.emplace(view_, context_).Read(schema_.replica->id); !read) return read;
     const ReplicaPhase phase = replica_->IsStale(*schema_.replica) ? ReplicaPhase::kStale : schema_.replica->phase;
     return is_of_client ? CheckServes(phase) : Status();
   }
@@ -98,7 +98,7 @@ class ProcedureRun {
     requires(Call::kVerb >= Verb::kAdopt)
   Result<typename Call::Reply> Serve(Call call) {
     if (!replica_ || call.self != schema_.replica->id) return Fail(Errc::kNotFound, "the replica was deleted");
-    return Exchange(view_, surroundings_, schema_, fence_, &writer_, &*replica_).Serve(std::move(call));
+    return Exchange(view_, context_, schema_, fence_, &writer_, &*replica_).Serve(std::move(call));
   }
 
   // Without those of the replica.
@@ -129,7 +129,7 @@ class ProcedureRun {
   // ---- Items
 
   Result<Written> Serve(WriteItem write) {
-    if (write.kind == WriteItem::Kind::kExpire && surroundings_->reserve_is_low) return Fail(DeletionsWait());
+    if (write.kind == WriteItem::Kind::kExpire && context_->reserve_is_low) return Fail(DeletionsWait());
     if (IsLocked(write)) return Written{Written::Outcome::kLocked};
     const std::optional<PartOf> part_of = write.part_of;
     const std::optional<Stamp> restored =
@@ -167,28 +167,28 @@ class ProcedureRun {
 
   // `key`: the item's place in the call.
   Result<PlannedWrite> Plan(WriteItem write, size_t key) {
-    // A transaction would use up the ration with its first writes, and then be refused at each attempt.
+    // A transaction would use up the write budget with its first writes, and then be refused at each attempt.
     const bool may_be_refused = key == 1 && !write.part_of;
     Result<PlannedWrite> planned = PlanChange(std::move(write), key);
-    if (!planned || !planned->change || surroundings_->followers == nullptr) return planned;
-    const FollowedWrite followed = Followed(*planned->change);
-    if (may_be_refused && surroundings_->followers->Refuses(followed, surroundings_->steady_now)) {
+    if (!planned || !planned->change || context_->consumers == nullptr) return planned;
+    const WriteForConsumers for_consumers = ForConsumers(*planned->change);
+    if (may_be_refused && context_->consumers->Refuses(for_consumers, context_->steady_now)) {
       return Fail(
           {Errc::kOverloaded,
            "overload: the table is written faster than its indexes, its stream, its replicas or the log can follow",
            Effect::kNone});
     }
-    const Duration pause = surroundings_->followers->PauseFor(followed, surroundings_->steady_now);
+    const Duration pause = context_->consumers->PauseFor(for_consumers, context_->steady_now);
     if (pause > Duration(0)) planned->written.pause_us = pause.count();
     return planned;
   }
 
-  FollowedWrite Followed(const ItemChange& change) const {
+  WriteForConsumers ForConsumers(const ItemChange& change) const {
     const uint64_t whole = change.key.size() + change.item.size();
-    FollowedWrite write{schema_.id, partition()};
+    WriteForConsumers write{schema_.id, partition()};
     if (!change.relayed.empty()) {
       write.in_feed = Encode(change.relayed).size();
-      write.relay_delay = surroundings_->feed_delay;
+      write.relay_delay = context_->feed_delay;
     }
     if (fence_.Logs()) {
       write.in_feed += whole;
@@ -202,9 +202,9 @@ class ProcedureRun {
 
   Result<PlannedWrite> PlanChange(WriteItem write, size_t key) {
     using Kind = WriteItem::Kind;
-    if (replica_ && surroundings_->site_is_drained && write.kind != Kind::kCheck)
+    if (replica_ && context_->site_is_drained && write.kind != Kind::kCheck)
       return Fail({Errc::kUnavailable, "this site is drained: write to the table at another site", Effect::kNone});
-    if (replica_ && surroundings_->site_is_removed && write.kind != Kind::kCheck) {
+    if (replica_ && context_->site_is_removed && write.kind != Kind::kCheck) {
       return Fail(
           {Errc::kUnavailable,
            "another site has removed this one, so writes to the table would not reach it: see dynamoctl site status",
@@ -283,8 +283,7 @@ class ProcedureRun {
     const size_t bytes = got->item ? got->item->size() : 0;
     if (bytes > get.bytes_max) got->item.reset();
     const Object& object = view_->Get(1);
-    return GotVersion{*std::move(got), object.never_written() ? ~surroundings_->reap_generation : object.timestamp,
-                      bytes};
+    return GotVersion{*std::move(got), object.never_written() ? ~context_->reap_generation : object.timestamp, bytes};
   }
 
   // ---- Transactions. A full disk takes the first steps of those that only delete, and all later steps, so that no
@@ -301,7 +300,7 @@ class ProcedureRun {
     const uint64_t item = LockedItem(view_->names()[1]),
                    attempt = write.part_of ? write.part_of->transaction.attempt : 0;
     const bool held = IsHeld(item, write);
-    LockWaiters* const waiters = surroundings_->waiters;
+    LockWaiters* const waiters = context_->waiters;
     if (waiters == nullptr) return held;
     if (write.part_of && waiters->HasOtherThan(item, attempt)) return true;
     if (!held) waiters->Remove(item, attempt);
@@ -327,13 +326,13 @@ class ProcedureRun {
     fence_.locks.push_back(lock);
     PutAt(0, Encode(fence_));
     if (change) view_->Put(layout_.Prepared(partition(), transaction.attempt, lock.item), Encode(*change));
-    surroundings_->added_lock = true;
+    context_->added_lock = true;
     return {};
   }
 
   Result<Finished> Serve(const Finish& finish) {
     view_->UseReserve();
-    if (surroundings_->waiters != nullptr) surroundings_->waiters->Remove(finish.item, finish.attempt);
+    if (context_->waiters != nullptr) context_->waiters->Remove(finish.item, finish.attempt);
     const auto is_finished = [&finish](const Lock& lock) {
       return lock.item == finish.item && lock.transaction.attempt == finish.attempt;
     };
@@ -341,7 +340,7 @@ class ProcedureRun {
     if (lock == fence_.locks.end()) return Finished();
     if (finish.applies && lock->replica) {
       if (view_->names().back() != layout_.RecordOf(*lock->replica, partition())) return Finished{lock->replica};
-      if (Status read = replica_.emplace(view_, surroundings_).Read(*lock->replica); !read) return Fail(read.error());
+      if (Status read = replica_.emplace(view_, context_).Read(*lock->replica); !read) return Fail(read.error());
     }
     const bool is_of_item = lock->keys.empty();
     if (finish.applies && !is_of_item && !lock->shared) {
@@ -476,7 +475,7 @@ class ProcedureRun {
 
   // Rule 19.
   Result<Swept> Serve(const Forget& forget) {
-    if (surroundings_->reserve_is_low) return Fail(DeletionsWait());
+    if (context_->reserve_is_low) return Fail(DeletionsWait());
     for (const auto& [key, value] : view_->page()->values) {
       const Result<TransactionStatus> status = Decode<TransactionStatus>(value.content.value);
       if (!status) return Fail(status.error());
@@ -547,7 +546,7 @@ class ProcedureRun {
   Result<Swept> Serve(const Sweep& sweep) {
     if (Status turn = TakeTurnToSweep(); !turn) return Fail(std::move(turn.error()));
     const Index* const index = schema_.IndexWithId(sweep.index_id);
-    if (index == nullptr && surroundings_->reserve_is_low) return Fail(DeletionsWait());
+    if (index == nullptr && context_->reserve_is_low) return Fail(DeletionsWait());
     // A new TTL replaces each item by one of the same size, and is a way to empty a full disk.
     if (index == nullptr) view_->CountAsDeletion();
     for (const auto& [key, value] : view_->page()->values) {
@@ -566,7 +565,7 @@ class ProcedureRun {
   }
 
   Result<Swept> Serve(const Purge& purge) {
-    if (surroundings_->reserve_is_low) return Fail(DeletionsWait());
+    if (context_->reserve_is_low) return Fail(DeletionsWait());
     if (purge.drops) {
       view_->PutTombstone({purge.bucket, FirstKeyIn(purge.bucket, view_->partition())});
       return Swept();
@@ -579,8 +578,8 @@ class ProcedureRun {
 
   // Rule T2.
   Status TakeTurnToSweep() const {
-    if (surroundings_->sweeps_wait) return Fail(Errc::kOverloaded, "overload: the task gives way to clients");
-    surroundings_->swept_bytes = SweptPage().bytes;
+    if (context_->sweeps_wait) return Fail(Errc::kOverloaded, "overload: the task gives way to clients");
+    context_->swept_bytes = SweptPage().bytes;
     return {};
   }
 
@@ -602,8 +601,7 @@ class ProcedureRun {
       found.records.push_back(
           {key, look.with_values ? value.content.value : "", value.dot.counter, value.last_modified_us});
     found.through = view_->page()->through;
-    if (!look.with_values && !found.records.empty())
-      surroundings_->probed_prefix = PrefixOfKey(found.records.back().key);
+    if (!look.with_values && !found.records.empty()) context_->probed_prefix = PrefixOfKey(found.records.back().key);
     return found;
   }
 
@@ -629,11 +627,11 @@ class ProcedureRun {
 
   Result<Sealed> Serve(const Seal& seal) {
     view_->UseReserve();
-    const Sealed sealed = ApplySeal(seal, layout_, partition(), surroundings_->backlog_max, view_, &fence_);
+    const Sealed sealed = ApplySeal(seal, layout_, partition(), context_->backlog_max, view_, &fence_);
     if (Bytes changed = Encode(fence_); changed != ValueAt(0)) {
       PutAt(0, std::move(changed));
     } else if (seal.passed) {
-      surroundings_->passed_by_reader = seal.passed->version;
+      context_->passed_by_reader = seal.passed->version;
     }
     return sealed;
   }
@@ -661,7 +659,7 @@ class ProcedureRun {
     Bytes& first = std::ranges::find(fence_.parked, target, &ParkedTarget::target)->first;
     first = std::min(first, entry.key);
     // The call may come from the relay of a former leader.
-    surroundings_->added_to_feed = true;
+    context_->added_to_feed = true;
   }
 
   // Rule F4.
@@ -704,9 +702,9 @@ class ProcedureRun {
 
   // A stream's record is the last change.
   void CountRecord(const FeedEntry& entry) const {
-    if (surroundings_->delivered == nullptr || entry.changes.empty()) return;
+    if (context_->delivered == nullptr || entry.changes.empty()) return;
     const IndexChange& last = entry.changes.back();
-    if (!last.record.empty()) ++(*surroundings_->delivered)[{IdOf(last.bucket), PrefixOfKey(last.key)}];
+    if (!last.record.empty()) ++(*context_->delivered)[{IdOf(last.bucket), PrefixOfKey(last.key)}];
   }
 
   Result<std::optional<Definition>> Serve(SwapDefinition swap) {
@@ -764,7 +762,7 @@ class ProcedureRun {
 
   void AddTask(const Task& task) {
     view_->Put(layout_.TaskOf(view_->version(), writer_.NextCount()), Encode(task));
-    surroundings_->added_tasks = true;
+    context_->added_tasks = true;
   }
 
   Result<Done> Serve(const SaveTask& save) {
@@ -775,18 +773,18 @@ class ProcedureRun {
 
   ByteReader in_;
   consistent::View* view_;
-  Surroundings* surroundings_;
+  ProcedureContext* context_;
   Layout layout_;
   Schema schema_;
   Fence fence_;
-  ItemWriter writer_{view_, surroundings_, schema_, fence_};
+  ItemWriter writer_{view_, context_, schema_, fence_};
   std::optional<OwnReplica> replica_;  // In the calls that change a global table.
 };
 
 }  // namespace
 
-consistent::Reply RunProcedure(std::string_view arguments, consistent::View* view, Surroundings* surroundings) {
-  return ProcedureRun(arguments, view, surroundings).Dispatch();
+consistent::Reply RunProcedure(std::string_view arguments, consistent::View* view, ProcedureContext* context) {
+  return ProcedureRun(arguments, view, context).Dispatch();
 }
 
 Status SelectItem(const SelectItems& select, std::string_view item, Selected* selected) {

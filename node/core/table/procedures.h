@@ -17,7 +17,7 @@ inline constexpr WallMicros kTokenMicros = 600'000'000;
 using RecordsOfShards = std::map<std::pair<uint64_t, uint32_t>, uint64_t>;
 
 // What a procedure learns from the leader's node, and tells it.
-struct Surroundings {
+struct ProcedureContext {
   Layout layout;
   // These three are of the partition of the call's first key.
   Duration feed_delay{0};
@@ -28,8 +28,8 @@ struct Surroundings {
   bool reserve_is_low = false;  // At too many owners of the partition. Deletions that no client awaits then wait.
   bool sweeps_wait = false;     // Tasks have used up their share of this node's time.
 
-  Followers* followers = nullptr;  // nullptr: none is behind.
-  TimePoint steady_now{};          // For them.
+  ChangeConsumers* consumers = nullptr;  // nullptr: none is behind.
+  TimePoint steady_now{};                // For them.
 
   RecordsOfShards* delivered = nullptr;  // Counts what arrives at the shards of streams. May be nullptr.
 
@@ -58,7 +58,7 @@ struct Surroundings {
 };
 
 // `arguments` and the reply: see calls.h. kCorrupt: the arguments or an object are malformed.
-consistent::Reply RunProcedure(std::string_view arguments, consistent::View* view, Surroundings* surroundings);
+consistent::Reply RunProcedure(std::string_view arguments, consistent::View* view, ProcedureContext* context);
 
 // Adds the item to the result if it passes the filter. Errors as Holds.
 Status SelectItem(const SelectItems& select, std::string_view item, Selected* selected);

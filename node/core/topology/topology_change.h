@@ -9,7 +9,7 @@
 #include "common/base/result.h"
 #include "node/core/topology/disaster_recovery.h"
 #include "node/core/topology/member_change.h"
-#include "node/core/topology/site_change.h"
+#include "node/core/topology/site_change_and_pairing.h"
 #include "node/core/topology/topology.h"
 #include "node/core/topology/type_change.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "node/core/crdt/crdt_codec.h"
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/values/stub.h"
 
 namespace dynamo {

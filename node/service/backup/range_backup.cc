@@ -193,7 +193,7 @@ Async<Status> RangeBackup::Add(KeyValue stored) {
   if (IsHeadOfRecords(stored.value)) {
     const Result<KeyPtr> placed = PlaceStorageKey(stored.key, shard_->topology());
     Result<Bytes> whole = placed ? co_await shard_->replica.Read(*placed) : Fail(placed.error());
-    if (!whole && IsOfLoad(whole.error()))
+    if (!whole && IsOutOfMemory(whole.error()))
       co_return Fail(whole.error().code, ToString(*key) + ": " + whole.error().message);
     // If it was removed meanwhile, this node may have lost the partition: another owner is asked.
     if (!whole || whole->empty()) co_return OnUnreadable(stored.key);

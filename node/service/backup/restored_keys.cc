@@ -72,7 +72,7 @@ Async<std::vector<bool>> RestoredKeys::RestoreAbsent(std::shared_ptr<const std::
                                                      RestoreTerms terms, bool dry_run) {
   std::vector<bool> restored(objects->size());
   std::vector<KeyLocks::Guard> guards;
-  const ScopedCount undecided(&shard_->shared_writes.undecided);
+  const ScopedCount undecided(&shard_->cross_site_writes.undecided);
   std::vector<ReapGeneration> generations(objects->size());
   std::vector<bool> is_new(objects->size());
   std::map<NodeId, std::vector<size_t>> of_owners;  // The indices of their keys.
@@ -134,7 +134,7 @@ Async<std::vector<bool>> RestoredKeys::RestoreAbsent(std::shared_ptr<const std::
   }
   for (size_t i = 0; i < objects->size() && !dry_run; ++i) {
     const PlacedKey& key = *(*objects)[i].key;
-    if (!messages[i].empty()) shard_->shared_writes.queue(key, {key.storage_key, shard_->Now()});
+    if (!messages[i].empty()) shard_->cross_site_writes.queue(key, {key.storage_key, shard_->Now()});
   }
   co_return restored;
 }

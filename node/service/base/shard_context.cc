@@ -102,7 +102,7 @@ const ContextSigner& ShardContext::SignerOf(const ObjectKey& key) const {
 }
 
 Status ShardContext::CheckSiteTakesWrites(const std::string& type) const {
-  if (shared_writes.closed && sites().SharingOf(type) != nullptr)
+  if (cross_site_writes.closed && sites().SharingOf(type) != nullptr)
     return Fail({Errc::kUnavailable, "this node is stopping", Effect::kNone});
   return sites().CheckWritable(type);
 }

@@ -13,11 +13,11 @@
 #include "node/core/version/context.h"
 #include "node/env/shard_env.h"
 #include "node/service/background/admission_controller.h"
+#include "node/service/base/cross_site_writes.h"
 #include "node/service/base/pause_watch.h"
 #include "node/service/base/placed_key.h"
 #include "node/service/base/service_config.h"
 #include "node/service/base/service_metrics.h"
-#include "node/service/base/shared_writes.h"
 #include "node/service/membership/cluster_view.h"
 
 namespace dynamo {
@@ -37,7 +37,7 @@ class ShardContext {
   ServiceMetrics* const metrics;
   AdmissionController background_admission;
   PauseWatch pauses;
-  SharedWrites shared_writes;
+  CrossSiteWrites cross_site_writes;
   NodeId self;           // Not set until the identity is loaded.
   bool serving = false;  // The state on disk is loaded, and requests are answered.
   // The volume has gone back, as to a snapshot, and lacks acknowledged writes. The node never serves again.

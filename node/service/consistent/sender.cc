@@ -58,7 +58,7 @@ Async<Reply> Sender::Run(peer::GroupCall call, TimePoint deadline) {
   call.set_boot(group_->boot());
   call.set_count(++changes_);
   waiting_.insert(call.count());
-  const Holdings::Hold waits(&waiting_of_tenants_, tenant, 1);
+  const TenantUsage::Hold waits(&waiting_of_tenants_, tenant, 1);
   Reply reply = co_await Deliver(&call, deadline);
   waiting_.erase(call.count());
   const bool was_shed = !reply && reply.error().code == Errc::kOverloaded && reply.error().effect == Effect::kNone;

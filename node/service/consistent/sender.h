@@ -10,7 +10,7 @@
 #include <set>
 #include <utility>
 
-#include "node/core/fairness/holdings.h"
+#include "node/core/fairness/tenant_usage.h"
 #include "node/service/consistent/leader.h"
 
 namespace dynamo::consistent {
@@ -69,7 +69,7 @@ class Sender {
   uint64_t changes_ = 0;
   std::set<uint64_t> waiting_;  // The counts of the changes that have not ended.
   std::set<uint64_t> kept_;     // Those above the lowest of these that have ended, and may have a reply in the receipt.
-  Holdings waiting_of_tenants_;
+  TenantUsage waiting_of_tenants_;
   std::map<uint64_t, std::shared_ptr<Attempts>> deferred_;  // By count.
   TimePoint clear_at_ = TimePoint::max();
   NodeId answered_last_;  // It may reach a leader that this node does not reach.

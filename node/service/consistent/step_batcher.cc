@@ -24,7 +24,7 @@ struct StepBatcher::Entry {
 };
 
 // The steps of one wake-up.
-struct StepBatcher::Flight {
+struct StepBatcher::InFlightBatch {
   std::vector<Entry> entries;
   TopologyVersion at;
   TimerId timer = 0;
@@ -36,14 +36,14 @@ Async<StepBatcher::Outcome> StepBatcher::Decide(NextStep step) {
   if (BytesOf(step.proposal.step) > MemoryQuota::kUncountedBytes) co_return Outcome::kUndecided;
   Scope* const scope = shard_->env.scope;
   if (next_ == nullptr) {
-    next_ = std::make_shared<Flight>();
+    next_ = std::make_shared<InFlightBatch>();
     scope->Spawn(Propose());
   }
-  const std::shared_ptr<Flight> flight = next_;
-  const size_t place = flight->entries.size();
-  flight->entries.push_back({std::move(step), scope->trace()});
-  co_await scope->Suspend([&](Scope::Ticket ticket) { flight->entries[place].leader = ticket; });
-  co_return flight->entries[place].outcome;
+  const std::shared_ptr<InFlightBatch> batch = next_;
+  const size_t place = batch->entries.size();
+  batch->entries.push_back({std::move(step), scope->trace()});
+  co_await scope->Suspend([&](Scope::Ticket ticket) { batch->entries[place].leader = ticket; });
+  co_return batch->entries[place].outcome;
 }
 
 void StepBatcher::FindReceivers(GroupContext* group, std::vector<NodeId>* receivers) const {
@@ -63,56 +63,56 @@ StepBatcher::Outbox& StepBatcher::OutboxOf(NodeId owner, PartitionId partition) 
 Async<> StepBatcher::Propose() {
   shard_->env.scope->trace() = {};
   co_await shard_->env.scope->Yield();
-  const std::shared_ptr<Flight> flight = std::exchange(next_, nullptr);
+  const std::shared_ptr<InFlightBatch> batch = std::exchange(next_, nullptr);
   const TimePoint began = shard_->Now();
-  flight->at = shard_->topology().version;
-  flight->timer = shard_->env.clock->At(began + Round::kRepeatAfter, [this, flight] {
-    for (Entry& entry : flight->entries) {
-      if (!entry.is_settled) End(flight.get(), &entry, Outcome::kLate);
+  batch->at = shard_->topology().version;
+  batch->timer = shard_->env.clock->At(began + Round::kRepeatAfter, [this, batch] {
+    for (Entry& entry : batch->entries) {
+      if (!entry.is_settled) End(batch.get(), &entry, Outcome::kLate);
     }
   });
   StagedSteps staged;
-  for (size_t place = 0; place < flight->entries.size(); ++place) {
-    Entry& entry = flight->entries[place];
+  for (size_t place = 0; place < batch->entries.size(); ++place) {
+    Entry& entry = batch->entries[place];
     const NextStep& step = entry.step;
     if (!step.group->majorities().IsPresent(shard_->self) ||
-        !step.acceptor->TryStore(step.proposal, flight->at, &staged)) {
-      End(flight.get(), &entry, Outcome::kUndecided);
+        !step.acceptor->TryStore(step.proposal, batch->at, &staged)) {
+      End(batch.get(), &entry, Outcome::kUndecided);
       continue;
     }
     FindReceivers(step.group, &receivers_);
     entry.awaited = 1 + receivers_.size();
     entry.agreed.reserve(entry.awaited);
-    for (const NodeId owner : receivers_) AddStep(owner, flight, place);
+    for (const NodeId owner : receivers_) AddStep(owner, batch, place);
   }
   if (staged.empty()) co_return;
   for (auto& [to, outbox] : outboxes_) {
-    if (!outbox.places.empty()) Send(to.first, &outbox, flight);
+    if (!outbox.places.empty()) Send(to.first, &outbox, batch);
   }
   Status stored = co_await StagedSteps::Write(shard_, std::move(staged));
   if (stored) stored = co_await shard_->store.SyncAll();
   const Duration took = shard_->Now() - began;
-  for (Entry& entry : flight->entries) {
+  for (Entry& entry : batch->entries) {
     if (entry.is_settled) continue;
     entry.trace.Add(Phase::kDisk, took);
     --entry.awaited;
     entry.needs_round |= !stored;
     if (stored) entry.agreed.push_back(shard_->self);
   }
-  Settle(flight);
+  Settle(batch);
 }
 
-void StepBatcher::AddStep(NodeId owner, const std::shared_ptr<Flight>& flight, size_t place) {
-  const NextStep& step = flight->entries[place].step;
+void StepBatcher::AddStep(NodeId owner, const std::shared_ptr<InFlightBatch>& batch, size_t place) {
+  const NextStep& step = batch->entries[place].step;
   const GroupId& id = step.group->id;
   Outbox& outbox = OutboxOf(owner, id.partition);
   std::erase_if(outbox.decided, [&step](const auto& notice) { return notice.first == step.group; });
   AppendStep({id.type, id.partition, step.proposal.slot(), *step.proposal.step.writes}, &outbox.list);
   outbox.places.push_back(place);
-  if (outbox.list.size() >= kStepListBytes) Send(owner, &outbox, flight);
+  if (outbox.list.size() >= kStepListBytes) Send(owner, &outbox, batch);
 }
 
-void StepBatcher::Send(NodeId owner, Outbox* outbox, std::shared_ptr<Flight> flight) {
+void StepBatcher::Send(NodeId owner, Outbox* outbox, std::shared_ptr<InFlightBatch> batch) {
   for (const auto& [group, slot] : outbox->decided)
     AppendStep({group->id.type, group->id.partition, slot, std::nullopt}, &outbox->list);
   outbox->decided.clear();
@@ -120,27 +120,27 @@ void StepBatcher::Send(NodeId owner, Outbox* outbox, std::shared_ptr<Flight> fli
   peer::GroupSteps message;
   dynamo::ToProto(*shard_, {outbox->partition, 0}, message.mutable_range());
   message.set_list(std::exchange(outbox->list, {}));
-  auto on_reply = [this, owner, flight = std::move(flight),
+  auto on_reply = [this, owner, batch = std::move(batch),
                    places = std::exchange(outbox->places, {})](const Result<peer::GroupStepsVoted>& voted) {
-    if (flight == nullptr) return;
-    Count(owner, places, voted, flight.get());
-    Settle(flight);
+    if (batch == nullptr) return;
+    Count(owner, places, voted, batch.get());
+    Settle(batch);
   };
   shard_->peers.Call<peer::GroupStepsVoted>(owner, std::move(message), deadline, std::move(on_reply));
 }
 
 void StepBatcher::Count(NodeId owner, const std::vector<size_t>& places, const Result<peer::GroupStepsVoted>& voted,
-                        Flight* flight) {
+                        InFlightBatch* batch) {
   const bool is_answered = voted && voted->steps() == places.size();
   for (const size_t place : places) {
-    Entry& entry = flight->entries[place];
+    Entry& entry = batch->entries[place];
     --entry.awaited;
     if (is_answered) entry.agreed.push_back(owner);
   }
   if (!is_answered) return;
   for (const peer::GroupStepsVoted::Objection& objection : voted->objections()) {
     if (objection.place() >= places.size()) continue;
-    Entry& entry = flight->entries[places[objection.place()]];
+    Entry& entry = batch->entries[places[objection.place()]];
     const peer::GroupAnswer& answer = objection.answer();
     std::erase(entry.agreed, owner);
     entry.needs_round |= answer.verdict() != peer::GroupAnswer::FAILED;
@@ -149,12 +149,12 @@ void StepBatcher::Count(NodeId owner, const std::vector<size_t>& places, const R
   }
 }
 
-void StepBatcher::Settle(const std::shared_ptr<Flight>& flight) {
+void StepBatcher::Settle(const std::shared_ptr<InFlightBatch>& batch) {
   // Rule 10.
-  const bool is_current = flight->at == shard_->topology().version;
+  const bool is_current = batch->at == shard_->topology().version;
   StagedSteps staged;
   std::vector<Entry*> merging;
-  for (Entry& entry : flight->entries) {
+  for (Entry& entry : batch->entries) {
     if (entry.is_settled) continue;
     const auto agrees = [&entry](NodeId owner) { return std::ranges::count(entry.agreed, owner) != 0; };
     if (is_current && entry.step.group->majorities().AreReached(agrees)) {
@@ -162,27 +162,27 @@ void StepBatcher::Settle(const std::shared_ptr<Flight>& flight) {
       if (entry.step.acceptor->TryMerge(entry.step.proposal.slot(), &staged)) {
         merging.push_back(&entry);
       } else {
-        End(flight.get(), &entry, Outcome::kDecided);
+        End(batch.get(), &entry, Outcome::kDecided);
       }
     } else if (!is_current || entry.needs_round || entry.awaited == 0) {
-      End(flight.get(), &entry, Outcome::kUndecided);
+      End(batch.get(), &entry, Outcome::kUndecided);
     }
   }
-  if (!merging.empty()) shard_->env.scope->Spawn(Merge(flight, std::move(merging), std::move(staged)));
+  if (!merging.empty()) shard_->env.scope->Spawn(Merge(batch, std::move(merging), std::move(staged)));
 }
 
-Async<> StepBatcher::Merge(std::shared_ptr<Flight> flight, std::vector<Entry*> entries, StagedSteps staged) {
+Async<> StepBatcher::Merge(std::shared_ptr<InFlightBatch> batch, std::vector<Entry*> entries, StagedSteps staged) {
   const Status merged = co_await StagedSteps::Write(shard_, std::move(staged));
-  for (Entry* const entry : entries) End(flight.get(), entry, merged ? Outcome::kMerged : Outcome::kDecided);
+  for (Entry* const entry : entries) End(batch.get(), entry, merged ? Outcome::kMerged : Outcome::kDecided);
 }
 
-void StepBatcher::End(Flight* flight, Entry* entry, Outcome outcome) {
+void StepBatcher::End(InFlightBatch* batch, Entry* entry, Outcome outcome) {
   entry->is_settled = true;
   entry->outcome = outcome;
   // A silent owner must not keep the step in memory.
   entry->step.proposal.step.writes = nullptr;
   shard_->env.scope->Resume(entry->leader);
-  if (++flight->ended == flight->entries.size()) shard_->env.clock->Cancel(flight->timer);
+  if (++batch->ended == batch->entries.size()) shard_->env.clock->Cancel(batch->timer);
 }
 
 // ---- Notices

@@ -42,12 +42,12 @@ class StepBatcher {
 
  private:
   struct Entry;
-  struct Flight;
+  struct InFlightBatch;
   // For one shard of another node.
   struct Outbox {
     PartitionId partition = 0;  // Of one of the groups.
     Bytes list = {};
-    std::vector<size_t> places = {};  // In the flight, of the steps in the list.
+    std::vector<size_t> places = {};  // In the batch, of the steps in the list.
     std::vector<std::pair<GroupContext*, Slot>> decided = {};
   };
 
@@ -55,18 +55,18 @@ class StepBatcher {
   void FindReceivers(GroupContext* group, std::vector<NodeId>* receivers) const;
   Outbox& OutboxOf(NodeId owner, PartitionId partition);
   Async<> Propose();
-  void AddStep(NodeId owner, const std::shared_ptr<Flight>& flight, size_t place);
-  // `flight`: nullptr if the outbox has no steps.
-  void Send(NodeId owner, Outbox* outbox, std::shared_ptr<Flight> flight);
+  void AddStep(NodeId owner, const std::shared_ptr<InFlightBatch>& batch, size_t place);
+  // `batch`: nullptr if the outbox has no steps.
+  void Send(NodeId owner, Outbox* outbox, std::shared_ptr<InFlightBatch> batch);
   static void Count(NodeId owner, const std::vector<size_t>& places, const Result<peer::GroupStepsVoted>& voted,
-                    Flight* flight);
+                    InFlightBatch* batch);
   // Ends the steps that are decided, or that the step batcher cannot decide.
-  void Settle(const std::shared_ptr<Flight>& flight);
-  Async<> Merge(std::shared_ptr<Flight> flight, std::vector<Entry*> entries, StagedSteps staged);
-  void End(Flight* flight, Entry* entry, Outcome outcome);
+  void Settle(const std::shared_ptr<InFlightBatch>& batch);
+  Async<> Merge(std::shared_ptr<InFlightBatch> batch, std::vector<Entry*> entries, StagedSteps staged);
+  void End(InFlightBatch* batch, Entry* entry, Outcome outcome);
 
   LocalShard* shard_;
-  std::shared_ptr<Flight> next_;  // The steps of this wake-up.
+  std::shared_ptr<InFlightBatch> next_;  // The steps of this wake-up.
   std::map<std::pair<NodeId, ShardIndex>, Outbox> outboxes_;
   std::vector<NodeId> receivers_;  // Only keeps its memory.
   bool sends_notices_soon_ = false;

@@ -182,10 +182,10 @@ Async<Result<BatchSender::Listed>> BatchSender::ListOutbox(TablePtr table, ReadB
 
 void BatchSender::ReportPace(const Sent& sent) const {
   constexpr Duration kBehindAfter = std::chrono::seconds(2), kFarBehindAfter = std::chrono::seconds(5);
-  Followers& followers = context_->calls->followers();
+  ChangeConsumers& consumers = context_->calls->consumers();
   const Duration age = shard_->Now() - sent.listed.written_at.value_or(shard_->Now());
-  if (age < kBehindAfter) return followers.OnReplicaProgress(sent.table, receiver_, sent.listed.bytes);
-  WriterPace& pace = followers.Replica(sent.table, receiver_);
+  if (age < kBehindAfter) return consumers.OnReplicaProgress(sent.table, receiver_, sent.listed.bytes);
+  WriterPace& pace = consumers.Replica(sent.table, receiver_);
   pace.OnBehind(sent.listed.bytes, shard_->Now());
   if (age > kFarBehindAfter) pace.OnFarBehind(shard_->Now() + WriterPace::kSilenceMax);
 }

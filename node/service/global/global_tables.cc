@@ -69,7 +69,7 @@ void GlobalTables::Review() {
   if (parts_->keeper) parts_->keeper->Review();
 }
 
-void GlobalTables::OnNews(PartitionId partition, const Surroundings::ReplicaNews& news) {
+void GlobalTables::OnNews(PartitionId partition, const ProcedureContext::ReplicaNews& news) {
   if (PartitionReplica* const replica = parts_->Find(partition, news.replica)) replica->OnNews(news);
 }
 

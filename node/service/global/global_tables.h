@@ -23,7 +23,7 @@ class GlobalTables {
   struct Parts;
 
   void Review();
-  void OnNews(PartitionId partition, const Surroundings::ReplicaNews& news);
+  void OnNews(PartitionId partition, const ProcedureContext::ReplicaNews& news);
   Async<Result<peer::SiteTableReply>> ServeSite(std::string site, Bytes call);
   Async<Result<peer::LagReport::Replicas>> SurveyAll();
 

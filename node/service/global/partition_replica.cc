@@ -24,7 +24,7 @@ PartitionReplica::PartitionReplica(GlobalContext* context, const Table& table, P
   outbox_.on_record = std::bind_front(&PartitionReplica::OnRecord, this);
 }
 
-void PartitionReplica::OnNews(const Surroundings::ReplicaNews& news) {
+void PartitionReplica::OnNews(const ProcedureContext::ReplicaNews& news) {
   if (news.outbox_end > outbox_.end) {
     for (auto& [id, sender] : senders_) sender.OnAppended();
   }

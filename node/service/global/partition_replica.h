@@ -13,7 +13,7 @@ class PartitionReplica {
   // `context` outlives it.
   PartitionReplica(GlobalContext* context, const Table& table, PartitionId partition);
 
-  void OnNews(const Surroundings::ReplicaNews& news);
+  void OnNews(const ProcedureContext::ReplicaNews& news);
   // Call it once a second, and after each change of the table.
   void Review();
   // It may be destroyed.

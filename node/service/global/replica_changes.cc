@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "node/core/table/own_replica.h"
+#include "node/core/table/global/replica_stamps_and_outbox.h"
 #include "node/core/table/replication.h"
 #include "node/core/table/stream_shards.h"
 #include "node/env/async/task_group.h"

@@ -33,8 +33,9 @@ struct StoredIdentity {
 // unchanged.
 Async<Result<StoredIdentity>> LoadIdentity(ShardEnv env);
 
-// The boot number of the start that began the key index (service/replica/key_index.h). A new one begins if the
-// last start was of a release without it, which wrote objects without their names, or if damaged tables were dropped.
+// The boot number of the start that began the key index (service/replica/key_index_and_stubs.h). A new one begins if
+// the last start was of a release without it, which wrote objects without their names, or if damaged tables were
+// dropped.
 Async<Result<uint64_t>> FirstBootOfNames(ShardEnv env);
 
 // No later start may serve from this volume, until its loss is accepted.

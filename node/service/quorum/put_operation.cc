@@ -78,11 +78,11 @@ Async<Result<PutOperation::Outcome>> PutOperation::Attempt(LocalShard* shard, Wr
   const TimePoint began = shard->Now(), deadline = task.deadline;
   const auto op = std::make_shared<PutOperation>(shard, std::move(task));
   std::optional<ScopedCount> undecided;
-  std::list<SharedWrites::Unqueued>& unqueued = shard->shared_writes.unqueued;
+  std::list<CrossSiteWrites::Unqueued>& unqueued = shard->cross_site_writes.unqueued;
   auto shared = unqueued.end();
   if (shard->sites().SharingOf(op->task_.key->key.type) != nullptr) {
-    undecided.emplace(&shard->shared_writes.undecided);
-    shared = unqueued.insert(shared, SharedWrites::Unqueued{op->task_.key});
+    undecided.emplace(&shard->cross_site_writes.undecided);
+    shared = unqueued.insert(shared, CrossSiteWrites::Unqueued{op->task_.key});
   }
   shard->env.scope->Spawn(Run(op));
   co_await WaitUntil(op->decided_, *shard->env.clock, deadline);
@@ -121,7 +121,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
       co_await shard->replica.WriteLocked(key, LocalWriteOf(op->replicas_), std::move(op->new_version_->state));
   op->failed_here_ = !written;
   op->written_here_ = written.has_value();
-  if (!written && !write_first) shard->shared_writes.open_gap(*key);
+  if (!written && !write_first) shard->cross_site_writes.open_gap(*key);
   if (!written && written.error().code == Errc::kReadOnly) op->no_space_ = written.error();
   guard->Release();
   if (write_first && !written) co_return op->Refuse(written.error());
@@ -140,10 +140,10 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
 // Not before the verdict: if the entry becomes a gap, the comparison must find the write at the replicas.
 void PutOperation::QueueForSites(bool may_be_reaped) const {
   if (message_ == nullptr || refused_ || shard_->sites().SharingOf(task_.key->key.type) == nullptr) return;
-  if (failed_here_) return shard_->shared_writes.open_gap(*task_.key);
+  if (failed_here_) return shard_->cross_site_writes.open_gap(*task_.key);
   SiteQueue::Entry entry{task_.key->storage_key, shard_->Now(), {}, !written_here_};
   if (delta_ != nullptr && !may_be_reaped) entry.deltas.push_back({delta_, new_version_->dot, entry.since});
-  shard_->shared_writes.queue(*task_.key, std::move(entry));
+  shard_->cross_site_writes.queue(*task_.key, std::move(entry));
 }
 
 void PutOperation::Refuse(Error error) {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <set>
 
-#include "node/core/fairness/holdings.h"
+#include "node/core/fairness/tenant_usage.h"
 #include "node/core/replication/error_details.h"
 #include "node/service/base/phase_messages.h"
 #include "node/service/quorum/bucket_table.h"
@@ -69,14 +69,14 @@ class Router {
 
   LocalShard* shard_;
   std::shared_ptr<const BucketMap> buckets_ = std::make_shared<BucketMap>();
-  Holdings in_flight_;
+  TenantUsage in_flight_;
 };
 
 template <class Reply>
 Async<Reply> Router::RunCounted(Operation operation, KeyPtr key, Origin origin, Async<Reply> work) {
   const Tenant tenant = shard_->env.scope->trace().tenant = TenantOf(key->key.type, key->key.bucket);
   if (Status admitted = CheckAdmission(tenant); !admitted) co_return Fail(std::move(admitted.error()));
-  const Holdings::Hold request_in_flight(&in_flight_, tenant, 1);
+  const TenantUsage::Hold request_in_flight(&in_flight_, tenant, 1);
   const TimePoint began = shard_->Now();
   if (!shard_->HasType(key->key.type)) {
     co_await shard_->FetchTopologyIfTypeUnknown(key->key);

@@ -88,7 +88,7 @@ Async<Result<ReapAnswer>> ReapParticipant::Answer(ReapRequest request) {
   answer.version = shard_->topology().version;
   auto differing = remove ? co_await Remove(request.items) : co_await FindDiffering(request.items);
   if (!differing) co_return Fail(differing.error());
-  if (of_sites) shard_->shared_writes.on_reap_check(partition, request.items);
+  if (of_sites) shard_->cross_site_writes.on_reap_check(partition, request.items);
   answer.differing = std::move(*differing);
   answer.entries = request.items.entries();
   // A crash must neither undo a removal nor lose an object that was found here.

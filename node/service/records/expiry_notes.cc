@@ -4,10 +4,10 @@
 #include <bit>
 #include <utility>
 
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/redis/key_name.h"
 #include "node/core/redis/key_outline.h"
 #include "node/core/redis/key_state.h"
-#include "node/core/redis/large_key.h"
 #include "node/core/table/layout.h"
 #include "node/core/version/object.h"
 #include "node/service/base/range_scan.h"

@@ -16,7 +16,8 @@ struct NotesPlace {
   ColumnFamily family = ColumnFamily::kNames;
   Bytes prefix;
 };
-// With the names of this key index (key_index.h), and collected anew with them. No bucket type has the empty name.
+// With the names of this key index (key_index_and_stubs.h), and collected anew with them. No bucket type has the empty
+// name.
 NotesPlace NotesOfIndex(const Bytes& index_prefix);
 // Where releases before 0.2.0 keep them.
 NotesPlace NotesOfEarlierReleases();

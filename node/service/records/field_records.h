@@ -1,11 +1,11 @@
 // How hashes and sets of the Redis API are stored: as objects, but a large one as records (records.h, and
-// core/redis/large_key.h for their format).
+// core/redis/hash_and_set_parts.h for their format).
 #pragma once
 
 #include <optional>
 #include <vector>
 
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/env/shard_env.h"
 #include "node/service/records/records.h"
 

@@ -6,7 +6,7 @@
 #include "node/service/journal/journal.h"
 #include "node/service/replica/actor_ids.h"
 #include "node/service/replica/hint_writer.h"
-#include "node/service/replica/key_index.h"
+#include "node/service/replica/key_index_and_stubs.h"
 #include "node/service/replica/lost_objects.h"
 #include "node/service/replica/object_pruner.h"
 #include "node/service/replica/patch_queues.h"

@@ -126,7 +126,7 @@ Async<Result<LocalStore::StoredWhole>> LocalStore::WithRecords(KeyPtr key, Resul
 
 void LocalStore::OnReadFailed(const PlacedKey& key, const Error& error) {
   if (error.code == Errc::kOverloaded) return;
-  if (!IsOfLoad(error)) shard_->actors.RetireActorOf(key.partition);
+  if (!IsOutOfMemory(error)) shard_->actors.RetireActorOf(key.partition);
   cache_.Forget(key.position);
   if (error.code == Errc::kCorrupt) {
     shard_->metrics->corrupt.Add();

@@ -18,7 +18,9 @@ namespace dynamo {
 class LocalShard;
 
 // A read has lacked memory, which says nothing about the stored data.
-inline bool IsOfLoad(const Error& error) { return error.code == Errc::kTooLarge || error.code == Errc::kOverloaded; }
+inline bool IsOutOfMemory(const Error& error) {
+  return error.code == Errc::kTooLarge || error.code == Errc::kOverloaded;
+}
 
 // An object that this node stores, as the caller has read it.
 struct ReadObject {

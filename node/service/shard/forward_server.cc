@@ -123,7 +123,7 @@ template <class Request>
 Async<> ForwardServer::Run(Result<Request> request, KeyPtr key, Origin origin, size_t bytes, Responder respond) {
   if (!request) co_return respond(EncodeFailure(request.error()));
   const Trace trace = shard_->env.scope->trace() = Trace::Measured(shard_->env.scope->trace().tenant);
-  const Holdings::Hold in_progress(&bytes_in_progress_, trace.tenant, bytes);
+  const TenantUsage::Hold in_progress(&bytes_in_progress_, trace.tenant, bytes);
   const auto reply = co_await values_->Serve(std::move(key), std::move(*request), origin);
   respond(WithPhases(EncodeForwardReply(reply), *trace.times));
 }

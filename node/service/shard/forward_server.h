@@ -34,7 +34,7 @@ class ForwardServer {
   ShardContext* shard_;
   Values* values_;
   ForwardedRequests requests_, rejected_;
-  Holdings bytes_in_progress_;
+  TenantUsage bytes_in_progress_;
 };
 
 }  // namespace dynamo

@@ -95,7 +95,7 @@ void PeerRequests::Serve(NodeId from, TimePoint deadline, KeyPtr key, peer::Requ
   }
   CompareEpoch(from, request);
   if ((request.has_replica_put() || request.has_replica_put_many()) && !context_->sites().name.empty())
-    context_->shared_writes.last_from[from] = context_->Now();
+    context_->cross_site_writes.last_from[from] = context_->Now();
   if (key == nullptr) return handlers_->Handle(from, std::move(request), std::move(respond));
   Scope* const scope = context_->env.scope;
   scope->trace() = {TenantOf(key->key.type, key->key.bucket)};

@@ -27,13 +27,15 @@ void AddUnsent(ShardSites* of, Unsent* sum) {
   for (auto& [name, sender] : of->senders) {
     Unsent::Site& site = sum->sites[name];
     // At a drained site, a lag of zero also says that no further write will be acknowledged.
-    site.oldest = shard.sites().drained && shard.shared_writes.undecided > 0 ? kSinceEver
-                                                                             : std::min(site.oldest, sender.Oldest());
+    site.oldest = shard.sites().drained && shard.cross_site_writes.undecided > 0
+                      ? kSinceEver
+                      : std::min(site.oldest, sender.Oldest());
     site.gaps += sender.gaps().Partitions();
     if (site.error.empty()) site.error = sender.RecentError();
   }
   for (auto& [member, last] : sum->last_from) {
-    if (shard.shared_writes.last_from.contains(member)) last = std::max(last, shard.shared_writes.last_from.at(member));
+    if (shard.cross_site_writes.last_from.contains(member))
+      last = std::max(last, shard.cross_site_writes.last_from.at(member));
   }
 }
 

@@ -24,7 +24,7 @@ void OutdateDeltasOfCheckedKeys(LocalShard* shard, SiteSenders* senders, Partiti
   const auto may_be_reaped = [&](const Bytes& key) {
     return items.Has(key) || !shard->IsOwner(shard->self, **PlaceStorageKey(key, shard->topology()));
   };
-  for (SharedWrites::Unqueued& write : shard->shared_writes.unqueued) {
+  for (CrossSiteWrites::Unqueued& write : shard->cross_site_writes.unqueued) {
     if (write.key->partition == partition && may_be_reaped(write.key->storage_key)) write.may_be_reaped = true;
   }
   const KeyRange range = LeafKeyRange(partition, shard->topology().partitions, 0, kTreeLeaves - 1);
@@ -46,13 +46,13 @@ ShardSites::ShardSites(LocalShard* shard, AntiEntropy* anti_entropy, Reaper* rea
                }),
       site_reaper(shard, reaper, &links, &senders),
       closer_({shard, anti_entropy, &trees, &links, &cursors}, &senders) {
-  shard->shared_writes.queue = [this, shard](const PlacedKey& key, const SiteQueue::Entry& entry) {
+  shard->cross_site_writes.queue = [this, shard](const PlacedKey& key, const SiteQueue::Entry& entry) {
     const Sharing* sharing = shard->sites().SharingOf(key.key.type);
     if (sharing == nullptr) return;
     for (const std::string& site : sharing->listed) senders.at(site).Add(key, entry);
   };
-  shard->shared_writes.on_reap_check = std::bind_front(OutdateDeltasOfCheckedKeys, shard, &senders);
-  shard->shared_writes.open_gap = [this](const PlacedKey& key) {
+  shard->cross_site_writes.on_reap_check = std::bind_front(OutdateDeltasOfCheckedKeys, shard, &senders);
+  shard->cross_site_writes.open_gap = [this](const PlacedKey& key) {
     for (auto& [site, sender] : senders) sender.OpenGap({key.partition, key.key.type}, kSinceEver);
   };
 }
@@ -110,7 +110,7 @@ Async<> ShardSites::Load() {
 Async<> ShardSites::Stop() {
   constexpr Duration kSendsFor = std::chrono::seconds(2), kLookEvery = std::chrono::milliseconds(10);
   if (!shard->serving || senders.empty()) co_return;
-  SharedWrites& writes = shard->shared_writes;
+  CrossSiteWrites& writes = shard->cross_site_writes;
   writes.closed = true;
   const auto is_sending = [](const auto& sender) { return sender.second.is_sending(); };
   for (const TimePoint until = shard->Now() + kSendsFor;

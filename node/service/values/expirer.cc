@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/core/redis/commands.h"
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/table/layout.h"
 #include "node/core/values/encoded_value.h"
 #include "node/env/async/task_group.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/values/encoded_value.h"
 
 namespace dynamo::sim {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "node/core/crdt/crdt_codec.h"
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/values/key_text.h"
 #include "node/core/version/object_key.h"
 #include "node/service/records/crdt_records.h"

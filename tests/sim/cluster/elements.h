@@ -1,5 +1,5 @@
 // What the disks have besides objects: the elements of sets (node/service/records/crdt_records.h), and names
-// (node/service/replica/key_index.h).
+// (node/service/replica/key_index_and_stubs.h).
 #pragma once
 
 #include <string>

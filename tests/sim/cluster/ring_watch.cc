@@ -9,8 +9,8 @@
 
 #include "node/core/crdt/crdt_codec.h"
 #include "node/core/reap/prune.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/redis/key_value.h"
-#include "node/core/redis/large_key.h"
 #include "node/core/topology/ns_in_use.h"
 #include "node/core/topology/preference_list.h"
 #include "node/core/values/encoded_value.h"

@@ -14,8 +14,8 @@ using Returns = table::WriteItem::Returns;
 
 }  // namespace
 
-Result<table::WriteItem> ReadWrite(WriteKind kind, Parameter given, std::span<const ShapeMember> known,
-                                   Parameter return_values) {
+Result<table::WriteItem> ParseWriteRequest(WriteKind kind, Parameter given, std::span<const ShapeMember> known,
+                                           Parameter return_values) {
   constexpr std::string_view kReturns[] = {"NONE", "ALL_OLD", "UPDATED_OLD", "ALL_NEW", "UPDATED_NEW"};
   Result<table::Item> item = ReadItem(given[kind == WriteKind::kPut ? "Item" : "Key"]);
   if (!item) return Fail(std::move(item.error()));
@@ -92,8 +92,8 @@ Async<Result<table::Got>> GetAlone(Request* request, table::TableGet get) {
 namespace {
 
 Async<Answer> ChangeItem(Request* request, WriteKind kind) {
-  Result<table::WriteItem> write = ReadWrite(kind, request->body, request->members, (*request)["ReturnValues"]);
-  if (!write) co_return Detected(std::move(write.error()));
+  Result<table::WriteItem> write = ParseWriteRequest(kind, request->body, request->members, (*request)["ReturnValues"]);
+  if (!write) co_return AsValidationError(std::move(write.error()));
   const Permission needed = PermissionToWrite(kind == WriteKind::kDelete);
   const Result<table::TablePtr> table = co_await request->Open(needed, request->table_as_given());
   if (!table) co_return Fail(table.error());

@@ -156,7 +156,7 @@ bool Shorten(const table::Selected& page, table::PageRequest* plan) {
 }
 
 Async<Answer> ReadItems(Request* request) {
-  if (Status valid = CheckSelect(*request); !valid) co_return Detected(std::move(valid.error()));
+  if (Status valid = CheckSelect(*request); !valid) co_return AsValidationError(std::move(valid.error()));
   Result<Expressions> expressions = ReadExpressions(request->body, request->members);
   const bool lacks_condition =
       IsQuery(*request) && !(*request)["KeyConditionExpression"] && (*request)["KeyConditions"].members().empty();

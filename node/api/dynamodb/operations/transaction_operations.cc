@@ -189,7 +189,7 @@ Async<Answer> TransactWriteItems(Request* request) {
     if (actions > 1) co_return Invalid("TransactItems can only contain one of Check, Put, Update or Delete");
     const ShapeMember& action = *std::ranges::find_if(shapes::kOfTransactWrite, is_given);
     const Kind kind = kKinds[&action - shapes::kOfTransactWrite];
-    Result<table::WriteItem> write = ReadWrite(kind, entry[action.name], action.shape->members);
+    Result<table::WriteItem> write = ParseWriteRequest(kind, entry[action.name], action.shape->members);
     if (!write) co_return Fail(std::move(write.error()));
     for (const table::Expression* expression : {&write->condition, &write->update}) {
       if (Status held = request->HoldExpression(*expression); !held) co_return Fail(std::move(held.error()));

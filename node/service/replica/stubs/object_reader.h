@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "node/service/base/sorted_reads.h"
-#include "node/service/replica/key_index.h"
+#include "node/service/replica/key_index_and_stubs.h"
 
 namespace dynamo {
 

@@ -91,7 +91,7 @@ Async<Result<ObjectBefore>> ReadObjectLocked(LocalShard* shard, KeyPtr key, Resu
 }
 
 Error OnUnreadable(LocalShard* shard, const PlacedKey& key, const Error& why) {
-  if (IsOfLoad(why)) return why;
+  if (IsOutOfMemory(why)) return why;
   shard->actors.RetireActorOf(key.partition);
   return OwnStateUnreadable(why);
 }

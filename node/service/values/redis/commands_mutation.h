@@ -2,7 +2,7 @@
 // set, only a patch is sent to the replicas.
 #pragma once
 
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/redis/lua/compiled_scripts.h"
 #include "node/env/handler/redis_handler.h"
 #include "node/service/values/object/object_mutations.h"

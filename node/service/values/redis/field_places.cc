@@ -7,7 +7,7 @@
 #include <iterator>
 #include <string_view>
 
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/service/base/range_scan.h"
 #include "node/service/records/records.h"
 

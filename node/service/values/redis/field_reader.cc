@@ -40,7 +40,7 @@ Async<Result<std::optional<FieldReader::SomeFields>>> FieldReader::Read(KeyPtr k
     if (!head || !redis::IsHead(*head)) co_return std::nullopt;
     auto fields = co_await ReadNeeded(key, *head, &needed, deadline);
     if (fields && *fields) co_return SomeFields{std::move(*head), std::move(**fields)};
-    if (!fields && IsOfLoad(fields.error())) co_return Fail(std::move(fields.error()));
+    if (!fields && IsOutOfMemory(fields.error())) co_return Fail(std::move(fields.error()));
     if (!fields || locks) co_return std::nullopt;
   }
 }

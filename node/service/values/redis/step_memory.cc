@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/service/quorum/reads.h"
 #include "node/service/records/expiry_notes.h"
 #include "node/service/values/redis/field_places.h"

@@ -34,8 +34,8 @@ bool BacklogNeedsRound(const ShardContext& shard) {
   return limit > 0 && BytesGauge(shard).value() > std::min(kLargeBytes, limit / 8);
 }
 
-BacklogLimit::BacklogLimit(LocalShard* shard, const consistent::Groups* groups, Followers* followers)
-    : shard_(shard), groups_(groups), followers_(followers), bytes_(BytesGauge(*shard)), limit_(LimitGauge(*shard)) {}
+BacklogLimit::BacklogLimit(LocalShard* shard, const consistent::Groups* groups, ChangeConsumers* consumers)
+    : shard_(shard), groups_(groups), consumers_(consumers), bytes_(BytesGauge(*shard)), limit_(LimitGauge(*shard)) {}
 
 void BacklogLimit::OnFence(PartitionId partition, const Fence& fence) {
   if (!fence.Logs()) {
@@ -68,17 +68,17 @@ void BacklogLimit::Review() {
   bytes_.Add(on_disk - std::exchange(counted_, on_disk));
   if (on_disk > 0) limit_.Set(LimitOfNode());
   reviewed_at_ = shard_->Now();
-  RationWriters();
+  SetWriteBudgets();
 }
 
-void BacklogLimit::RationWriters() {
-  // Two rounds. During a longer round, the copier rations the writers as long as it makes progress.
+void BacklogLimit::SetWriteBudgets() {
+  // Two rounds. During a longer round, the copier keeps the budgets in force as long as it makes progress.
   constexpr Duration kStandsStillAfter = std::chrono::seconds(20);
   const TimePoint now = shard_->Now();
   const int64_t bytes = bytes_.value(), limit = limit_.value();
   const bool may_catch_up = limit > 0 && advanced_at_ && now < *advanced_at_ + kStandsStillAfter;
-  if (may_catch_up && bytes > limit / 2) followers_->Log().OnFarBehind(now + WriterPace::kSilenceMax);
-  followers_->SetLogIsNearItsLimit(may_catch_up && bytes > limit / 3 * 2);
+  if (may_catch_up && bytes > limit / 2) consumers_->Log().OnFarBehind(now + WriterPace::kSilenceMax);
+  consumers_->SetLogIsNearItsLimit(may_catch_up && bytes > limit / 3 * 2);
 }
 
 int64_t BacklogLimit::LimitOfNode() const {

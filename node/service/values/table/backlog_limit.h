@@ -1,14 +1,14 @@
 // Keeps the changes that wait for the log or a backup from filling the disk (rule R9 of docs/dev/recovery.md).
 //
 // The shards add up the backlogs of the partitions that their node owns in one gauge. While that sum is above the
-// node's limit, the partitions that the node leads drop their slow readers. Above half of the limit, they ration the
-// writers, unless the slowest reader stands still.
+// node's limit, the partitions that the node leads drop their slow readers. Above half of the limit, they give the
+// tables write budgets, unless the slowest reader stands still.
 #pragma once
 
 #include <map>
 
+#include "node/core/table/change_consumers.h"
 #include "node/core/table/fence.h"
-#include "node/core/table/followers.h"
 #include "node/service/consistent/groups.h"
 
 namespace dynamo::table {
@@ -20,7 +20,7 @@ bool BacklogNeedsRound(const ShardContext& shard);
 class BacklogLimit {
  public:
   // All outlive it.
-  BacklogLimit(LocalShard* shard, const consistent::Groups* groups, Followers* followers);
+  BacklogLimit(LocalShard* shard, const consistent::Groups* groups, ChangeConsumers* consumers);
 
   void OnFence(PartitionId partition, const Fence& fence);
   // Call it once a second.
@@ -34,11 +34,11 @@ class BacklogLimit {
 
  private:
   int64_t LimitOfNode() const;
-  void RationWriters();
+  void SetWriteBudgets();
 
   LocalShard* shard_;
   const consistent::Groups* groups_;
-  Followers* followers_;
+  ChangeConsumers* consumers_;
   Gauge &bytes_, &limit_;                 // Of the node. A limit of 0 is unknown.
   std::map<PartitionId, Fence> readers_;  // Only the cursors, of the partitions that keep each change.
   int64_t counted_ = 0;                   // This shard's part of the gauge.

@@ -160,8 +160,8 @@ bool Relay::MayBeLazy() const {
 
 void Relay::ReportPace(const std::vector<Record>& passed) {
   const bool is_late = !passed.empty() && AgeOf(passed.front().written_us) > kBehindAfter;
-  if (!has_backlog_ && !is_late) return calls_->followers().OnRelayCaughtUp(partition_);
-  calls_->followers().Relay(partition_).OnBehind(BytesOfValues(passed), calls_->shard()->Now());
+  if (!has_backlog_ && !is_late) return calls_->consumers().OnRelayCaughtUp(partition_);
+  calls_->consumers().Relay(partition_).OnBehind(BytesOfValues(passed), calls_->shard()->Now());
 }
 
 Async<Status> Relay::DeliverOrPark(std::map<uint32_t, Deliver> of_targets, Bytes through) {

@@ -65,7 +65,7 @@ void TableCalls::OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& u
   for (const PartitionId partition : unfinished) behind.insert(shard_->ShardOf(partition));
   for (const ShardIndex index : behind) {
     shard_->env.link->Post(index, [there = of_shard_(index), share = bytes / behind.size(), is_far_behind] {
-      WriterPace& pace = there->followers_.Log();
+      WriterPace& pace = there->consumers_.Log();
       pace.OnBehind(share, there->shard_->Now());
       if (is_far_behind) pace.OnFarBehind(there->shard_->Now() + kFarBehindFor);
     });
@@ -77,7 +77,7 @@ void TableCalls::OnLogCopied(Duration took) {
   constexpr Duration kLongRound = std::chrono::seconds(3);
   for (ShardIndex index = 0; index < shard_->env.link->count(); ++index) {
     shard_->env.link->Post(index, [there = of_shard_(index), is_long = took > kLongRound] {
-      WriterPace& pace = there->followers_.Log();
+      WriterPace& pace = there->consumers_.Log();
       if (!is_long && !pace.HoldsWritersBack(there->shard_->Now())) return pace.OnCaughtUp();
       pace.OnRest(there->shard_->config->log_round_interval, there->shard_->Now());
     });

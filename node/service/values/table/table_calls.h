@@ -71,7 +71,7 @@ class TableCalls {
   Layout layout() const { return Layout(shard_->topology().partitions); }
   std::optional<Ballot> TermLed(PartitionId partition) const { return groups_->TermLed({type_, partition}); }
 
-  Followers& followers() { return followers_; }
+  ChangeConsumers& consumers() { return consumers_; }
   // The log has passed these bytes. Tells the shards of the partitions that it has yet to finish.
   void OnLogProgress(uint64_t bytes, const std::vector<PartitionId>& unfinished, Duration copying_for);
   // Tells all shards that this node has copied its part of a round.
@@ -135,7 +135,7 @@ class TableCalls {
   consistent::Groups* groups_;
   std::string type_;
   std::function<TableCalls*(ShardIndex)> of_shard_;
-  Followers followers_;
+  ChangeConsumers consumers_;
   Counter& paused_ms_ = shard_->env.metrics->counter(
       "dynamo_table_writers_paused_milliseconds_total",
       "Time for which answers to writes have waited, because an index, a stream, the log or a replica was behind.");

@@ -39,7 +39,7 @@ struct Tables::Parts {
       : calls(shard, groups),
         catalog(&calls),
         sizes(shard, &catalog),
-        backlog(shard, groups, &calls.followers()),
+        backlog(shard, groups, &calls.consumers()),
         floors(&calls, std::bind_front(&BacklogLimit::OnFence, &backlog)),
         dropped(shard),
         disk_use(shard, &catalog),
@@ -93,13 +93,13 @@ struct Tables::Parts {
 
 Tables::Tables(LocalShard* shard, consistent::Groups* groups)
     : shard_(shard), parts_(std::make_unique<Parts>(shard, groups)) {
-  groups->AddProcedure(consistent::ProcedureId::kTable, [this](const std::string& type, std::string_view arguments,
-                                                               consistent::View* view) {
-    if (type == kTablesType) return RunAsLeader(arguments, view);
-    // The calls on the statuses and locks of the transactions of Redis.
-    Surroundings surroundings{parts_->calls.layout()};
-    return IsTypeOfRedis(type) ? RunProcedure(arguments, view, &surroundings) : Fail(MalformedRecord());
-  });
+  groups->AddProcedure(consistent::ProcedureId::kTable,
+                       [this](const std::string& type, std::string_view arguments, consistent::View* view) {
+                         if (type == kTablesType) return RunAsLeader(arguments, view);
+                         // The calls on the statuses and locks of the transactions of Redis.
+                         ProcedureContext context{parts_->calls.layout()};
+                         return IsTypeOfRedis(type) ? RunProcedure(arguments, view, &context) : Fail(MalformedRecord());
+                       });
   groups->AddProcedure(consistent::ProcedureId::kTableSize,
                        [this](const std::string&, std::string_view question, consistent::View*) {
                          return parts_->sizes.Answer(question);
@@ -167,7 +167,7 @@ void Tables::Review() {
     oldest = std::max(oldest, jobs.locks.age());
   }
   parts_->backlog.Review();
-  parts_->calls.followers().Review(shard_->Now());
+  parts_->calls.consumers().Review(shard_->Now());
   parts_->parked.Set(parked);
   parts_->lock_age.Set(std::chrono::duration_cast<std::chrono::seconds>(oldest).count());
   parts_->delay.Set(std::chrono::duration_cast<std::chrono::seconds>(longest).count());
@@ -196,47 +196,47 @@ bool IsReserveLow(LocalShard* shard, const Layout& layout, const consistent::Vie
 
 consistent::Reply Tables::RunAsLeader(std::string_view arguments, consistent::View* view) {
   const std::vector<KeyName>& names = view->names();
-  Surroundings surroundings{parts_->calls.layout()};
+  ProcedureContext context{parts_->calls.layout()};
   Parts::PartitionJobs* const jobs = names.empty() ? nullptr : parts_->JobsOf(PrefixOfKey(names[0].key));
   if (jobs != nullptr) {
-    surroundings.feed_delay = jobs->relay.cursor_delay();
-    surroundings.reap_generation = shard_->generations.Of(PartitionIn(names[0].bucket, names[0].key));
-    surroundings.waiters = jobs->locks.waiters();
+    context.feed_delay = jobs->relay.cursor_delay();
+    context.reap_generation = shard_->generations.Of(PartitionIn(names[0].bucket, names[0].key));
+    context.waiters = jobs->locks.waiters();
   }
   if (!shard_->view()->full_disks.empty()) {
-    surroundings.is_full = [this](PartitionId partition) {
+    context.is_full = [this](PartitionId partition) {
       return DeniesMajority(shard_, partition, [this](NodeId owner) { return shard_->HasFullDisk(owner); });
     };
   }
-  surroundings.reserve_is_low = IsReserveLow(shard_, surroundings.layout, *view);
-  surroundings.steady_now = shard_->Now();
-  const bool may_be_behind = parts_->calls.followers().MayBeBehind(surroundings.steady_now) ||
-                             surroundings.feed_delay > Followers::kRelayIsFarBehindAfter;
+  context.reserve_is_low = IsReserveLow(shard_, context.layout, *view);
+  context.steady_now = shard_->Now();
+  const bool may_be_behind = parts_->calls.consumers().MayBeBehind(context.steady_now) ||
+                             context.feed_delay > ChangeConsumers::kRelayIsFarBehindAfter;
   // A coordinator of release 0.3.0 takes an answer with a pause for malformed.
   if (may_be_behind && CheckMembersSupport(*shard_->view(), kRelease040Version, "pauses of writers"))
-    surroundings.followers = &parts_->calls.followers();
-  surroundings.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
-  surroundings.delivered = parts_->splitter.delivered();
-  surroundings.backlog_max = parts_->backlog.PartitionMax();
+    context.consumers = &parts_->calls.consumers();
+  context.sweeps_wait = parts_->unpaid_sweep_bytes >= kUnpaidSweepBytesMax;
+  context.delivered = parts_->splitter.delivered();
+  context.backlog_max = parts_->backlog.PartitionMax();
   if (leader_epoch_ == 0 && !shard_->sites().name.empty()) leader_epoch_ = shard_->env.random->Secret() | 1;
-  surroundings.leader_epoch = leader_epoch_;
-  surroundings.outbox_bytes_max = shard_->config->outbox_bytes_max;
-  surroundings.site_is_drained = shard_->sites().drained;
-  surroundings.site_is_removed = !shard_->sites().types.empty() && shard_->sites().IsRemovedFrom(kTablesType);
-  surroundings.replicas_are_lost = shard_->sites().replicas_lost;
-  consistent::Reply reply = RunProcedure(arguments, view, &surroundings);
+  context.leader_epoch = leader_epoch_;
+  context.outbox_bytes_max = shard_->config->outbox_bytes_max;
+  context.site_is_drained = shard_->sites().drained;
+  context.site_is_removed = !shard_->sites().types.empty() && shard_->sites().IsRemovedFrom(kTablesType);
+  context.replicas_are_lost = shard_->sites().replicas_lost;
+  consistent::Reply reply = RunProcedure(arguments, view, &context);
 
-  if (surroundings.replica_news && on_replica_news_)
-    on_replica_news_(PartitionIn(names[0].bucket, names[0].key), *surroundings.replica_news);
-  parts_->unpaid_sweep_bytes += surroundings.swept_bytes;
-  if (surroundings.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(surroundings.swept_bytes));
-  if (surroundings.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
-  if (surroundings.added_to_feed) parts_->backlog.OnAppended();
-  if (surroundings.passed_by_reader) parts_->backlog.OnQuietSeal(view->partition(), *surroundings.passed_by_reader);
-  if (surroundings.added_lock && jobs != nullptr) jobs->locks.OnLocked();
-  if (auto* const probed = surroundings.probed_prefix ? parts_->JobsOf(*surroundings.probed_prefix) : nullptr)
+  if (context.replica_news && on_replica_news_)
+    on_replica_news_(PartitionIn(names[0].bucket, names[0].key), *context.replica_news);
+  parts_->unpaid_sweep_bytes += context.swept_bytes;
+  if (context.swept_bytes > 0) shard_->env.scope->Spawn(PayForSweep(context.swept_bytes));
+  if (context.added_to_feed && jobs != nullptr) jobs->relay.OnAppended();
+  if (context.added_to_feed) parts_->backlog.OnAppended();
+  if (context.passed_by_reader) parts_->backlog.OnQuietSeal(view->partition(), *context.passed_by_reader);
+  if (context.added_lock && jobs != nullptr) jobs->locks.OnLocked();
+  if (auto* const probed = context.probed_prefix ? parts_->JobsOf(*context.probed_prefix) : nullptr)
     probed->relay.StoreCursorSoon();
-  if (surroundings.added_tasks && parts_->tasks) parts_->tasks->OnTasksAdded();
+  if (context.added_tasks && parts_->tasks) parts_->tasks->OnTasksAdded();
   return reply;
 }
 

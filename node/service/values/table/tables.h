@@ -70,9 +70,9 @@ class Tables final : public TableHandler {
   Async<Status> EnsureType();
 
   // For global tables. `listener` is called while a procedure runs, before its step is decided.
-  using ReplicaListener = std::function<void(PartitionId, const Surroundings::ReplicaNews&)>;
+  using ReplicaListener = std::function<void(PartitionId, const ProcedureContext::ReplicaNews&)>;
   void WatchReplicas(ReplicaListener listener) { on_replica_news_ = std::move(listener); }
-  // As in Surroundings, once this shard has run a procedure.
+  // As in ProcedureContext, once this shard has run a procedure.
   uint64_t leader_epoch() const { return leader_epoch_; }
   // Draws the ids that are 0.
   void DrawIds(Schema* schema);

@@ -113,10 +113,10 @@ class TestReplica {
         page.values.emplace_back(name.key, object.siblings.front());
     }
     consistent::View view(&keys, &objects, ++version, now, range ? &page : nullptr);
-    Surroundings surroundings{.layout = layout, .leader_epoch = leader_epoch, .outbox_bytes_max = outbox_bytes_max};
+    ProcedureContext context{.layout = layout, .leader_epoch = leader_epoch, .outbox_bytes_max = outbox_bytes_max};
     const Bytes arguments =
         IsFenced(Call::kVerb) ? Encode(Call::kVerb, UINT64_MAX, schema, call) : Encode(Call::kVerb, call);
-    const consistent::Reply reply = RunProcedure(arguments, &view, &surroundings);
+    const consistent::Reply reply = RunProcedure(arguments, &view, &context);
     for (auto& [name, object] : view.TakeWrites()) {
       if (reply && Call::kVerb != Verb::kReadBatch) objects[name] = std::move(object);
     }

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "common/base/rng.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "node/core/redis/key_name.h"
-#include "node/core/redis/large_key.h"
 #include "node/core/values/encoded_value.h"
 #include "node/service/shard/shard.h"
 #include "tests/sim/cluster/clients.h"

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "common/base/rng.h"
-#include "node/core/fairness/holdings.h"
+#include "node/core/fairness/tenant_usage.h"
 
 namespace dynamo {
 namespace {
@@ -83,19 +83,19 @@ TEST(FairQueue, OnlyTheLongestLineIsShed) {
   EXPECT_EQ(PopAll(&queue), "1b3");
 }
 
-TEST(Holdings, OnlyATenantWithLittleMayExceedTheLimit) {
+TEST(TenantUsage, OnlyATenantWithLittleMayExceedTheLimit) {
   constexpr size_t kLimit = 100;
-  Holdings holdings;
-  std::deque<Holdings::Hold> holds;
+  TenantUsage usage;
+  std::deque<TenantUsage::Hold> holds;
   const auto take_all = [&](Tenant tenant) {
-    const size_t before = holdings.total();
-    while (holdings.Admits(tenant, 1, kLimit)) holds.emplace_back(&holdings, tenant, 1);
-    return holdings.total() - before;
+    const size_t before = usage.total();
+    while (usage.Admits(tenant, 1, kLimit)) holds.emplace_back(&usage, tenant, 1);
+    return usage.total() - before;
   };
   EXPECT_EQ(take_all(kAnn), kLimit);
   EXPECT_EQ(take_all(kBob), kLimit / 4);
   for (uint64_t tenant = 3; tenant < 1000; ++tenant) take_all(Tenant{tenant});
-  EXPECT_LE(holdings.total(), 3 * kLimit);
+  EXPECT_LE(usage.total(), 3 * kLimit);
   holds.clear();
   EXPECT_EQ(take_all(kBob), kLimit);
 }

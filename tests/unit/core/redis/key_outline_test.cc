@@ -5,7 +5,7 @@
 #include <tuple>
 #include <vector>
 
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 #include "tests/unit/core/redis/redis_testing.h"
 
 namespace dynamo::redis {

@@ -61,9 +61,9 @@ Duration LagOfTheLogUnderLoad(std::string_view bug) {
   return Duration(cluster.client_clock().WallNow() - cluster.Log().window.back().latest_us);
 }
 
-TEST(Followers, TheLogKeepsUpWithWritersThatAreFasterThanItsDestination) {
+TEST(ChangeConsumers, TheLogKeepsUpWithWritersThatAreFasterThanItsDestination) {
   EXPECT_LT(LagOfTheLogUnderLoad(kNoBug), 20s);
-  EXPECT_GT(LagOfTheLogUnderLoad("followers-slow-no-writer"), 30s);
+  EXPECT_GT(LagOfTheLogUnderLoad("consumers-slow-no-writer"), 30s);
 }
 
 // The clients can pass the limit of the backlog before the first round.
@@ -83,9 +83,9 @@ bool LogIsWholeAfterABurst(std::string_view bug) {
   return cluster.Log().is_current && cluster.Log().window.size() == 1;
 }
 
-TEST(Followers, ABurstMakesNoHoleAtASlowDestination) {
+TEST(ChangeConsumers, ABurstMakesNoHoleAtASlowDestination) {
   EXPECT_TRUE(LogIsWholeAfterABurst(kNoBug));
-  EXPECT_FALSE(LogIsWholeAfterABurst("backlog-rations-no-writer"));
+  EXPECT_FALSE(LogIsWholeAfterABurst("backlog-sets-no-write-budget"));
 }
 
 Duration PausesOfWriters(LoggedCluster& cluster) {
@@ -105,7 +105,7 @@ Duration PausesBesideAFastDestination(std::string_view bug) {
   return PausesOfWriters(cluster);
 }
 
-TEST(Followers, NoWriterWaitsForTheNextRoundOfAnIdleLog) {
+TEST(ChangeConsumers, NoWriterWaitsForTheNextRoundOfAnIdleLog) {
   EXPECT_LT(PausesBesideAFastDestination(kNoBug), 1s);
   EXPECT_GT(PausesBesideAFastDestination("backlog-begins-no-round"), 2s);
 }
@@ -148,12 +148,12 @@ Duration PausesAfterARestartInAnOutage(std::string_view bug) {
   return PausesOfWriters(cluster);
 }
 
-TEST(Followers, ADestinationThatIsDownSlowsNoWriterAfterARestart) {
+TEST(ChangeConsumers, ADestinationThatIsDownSlowsNoWriterAfterARestart) {
   EXPECT_EQ(PausesAfterARestartInAnOutage(kNoBug), 0s);
   EXPECT_GT(PausesAfterARestartInAnOutage("start-counts-as-progress"), 0s);
 }
 
-bool CommitsATransactionOfMoreThanItsRation(std::string_view bug) {
+bool CommitsATransactionOfMoreThanItsWriteBudget(std::string_view bug) {
   ClusterWithABacklog cluster(bug);
   cluster.WriteItems(24);
   cluster.RunFor(3s);
@@ -162,9 +162,9 @@ bool CommitsATransactionOfMoreThanItsRation(std::string_view bug) {
   return cluster.On(cluster.tables().Transact(std::move(writes), "", cluster.tables().NewDeadline())).has_value();
 }
 
-TEST(Followers, ATransactionIsNotRefusedForItsOwnWrites) {
-  EXPECT_TRUE(CommitsATransactionOfMoreThanItsRation(kNoBug));
-  EXPECT_FALSE(CommitsATransactionOfMoreThanItsRation("transaction-uses-up-its-ration"));
+TEST(ChangeConsumers, ATransactionIsNotRefusedForItsOwnWrites) {
+  EXPECT_TRUE(CommitsATransactionOfMoreThanItsWriteBudget(kNoBug));
+  EXPECT_FALSE(CommitsATransactionOfMoreThanItsWriteBudget("transaction-uses-up-its-write-budget"));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "node/core/table/followers.h"
+#include "node/core/table/change_consumers.h"
 
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@ constexpr uint64_t kBusy = 1, kQuiet = 2, kMegabyte = 1'000'000;
 
 class WriterPaceTest : public ::testing::Test {
  protected:
-  // For ten seconds the follower passes 10 MB a second, and a client writes items of 100 KB without a pause of its own.
+  // For ten seconds the consumer passes 10 MB a second, and a client writes items of 100 KB without a pause of its own.
   // Returns the client's bytes. `each_tick` runs every millisecond.
   uint64_t RunBusyClient(const std::function<void()>& each_tick) {
     constexpr uint64_t kItemBytes = 100'000;
@@ -33,7 +33,7 @@ class WriterPaceTest : public ::testing::Test {
   TimePoint now_ = TimePoint() + 1h;
 };
 
-TEST_F(WriterPaceTest, WritersGoAtHalfThePaceOfTheFollower) {
+TEST_F(WriterPaceTest, WritersGoAtHalfThePaceOfTheConsumer) {
   EXPECT_NEAR(static_cast<double>(RunBusyClient([] {})), 50 * kMegabyte, 3 * kMegabyte);
 }
 
@@ -43,7 +43,7 @@ TEST_F(WriterPaceTest, AQuietTableNeverWaitsBesideABusyOne) {
   EXPECT_EQ(waited, 0s);
 }
 
-TEST_F(WriterPaceTest, AFollowerThatIsSilentOrHasCaughtUpSlowsNoWriter) {
+TEST_F(WriterPaceTest, AConsumerThatIsSilentOrHasCaughtUpSlowsNoWriter) {
   RunBusyClient([] {});
   pace_.PauseFor(kBusy, 1000 * kMegabyte, now_);
   EXPECT_EQ(pace_.PauseFor(kBusy, 1, now_), WriterPace::kPauseMax);
@@ -64,15 +64,15 @@ TEST_F(WriterPaceTest, ThePaceHoldsThroughARestWithoutFalling) {
   EXPECT_EQ(std::chrono::round<std::chrono::milliseconds>(pace_.PauseFor(kBusy, 1, now_)), 1s - WriterPace::kBurst);
 }
 
-TEST(Followers, SlowOnlyTheWritesThatTheyFollow) {
+TEST(ChangeConsumers, SlowOnlyTheWritesThatTheyFollow) {
   const TimePoint now = TimePoint() + 1h;
-  Followers followers;
-  for (WriterPace* pace : {&followers.Relay(3), &followers.Replica(kBusy, 7)}) {
+  ChangeConsumers consumers;
+  for (WriterPace* pace : {&consumers.Relay(3), &consumers.Replica(kBusy, 7)}) {
     pace->OnBehind(kMegabyte, now - 1s);
     pace->OnBehind(kMegabyte, now);
   }
-  const auto second_write_waits = [&](const FollowedWrite& write) {
-    Followers copy = followers;
+  const auto second_write_waits = [&](const WriteForConsumers& write) {
+    ChangeConsumers copy = consumers;
     copy.PauseFor(write, now);
     return copy.PauseFor(write, now) > 0s;
   };
@@ -80,39 +80,39 @@ TEST(Followers, SlowOnlyTheWritesThatTheyFollow) {
   EXPECT_TRUE(second_write_waits({.table = kBusy, .partition = 4, .in_outbox = kMegabyte}));
   EXPECT_FALSE(second_write_waits({.table = kQuiet, .partition = 3, .in_outbox = kMegabyte}));
   EXPECT_FALSE(second_write_waits({.table = kBusy, .partition = 4, .in_feed = kMegabyte, .in_log = kMegabyte}));
-  followers.Review(now + WriterPace::kSilenceMax);
-  EXPECT_FALSE(followers.MayBeBehind(now));
+  consumers.Review(now + WriterPace::kSilenceMax);
+  EXPECT_FALSE(consumers.MayBeBehind(now));
 }
 
-TEST(Followers, RationsRefuseOnlyTheTableThatPausesCannotHoldBack) {
+TEST(ChangeConsumers, WriteBudgetsRefuseOnlyTheTableThatPausesCannotHoldBack) {
   const TimePoint now = TimePoint() + 1h;
-  const FollowedWrite busy{.table = kBusy, .in_feed = kMegabyte, .in_log = kMegabyte};
-  const FollowedWrite quiet{.table = kQuiet, .in_feed = 100, .in_log = 100};
-  Followers followers;
-  followers.SetLogIsNearItsLimit(true);
-  EXPECT_FALSE(followers.Refuses(busy, now));
-  EXPECT_EQ(followers.PauseFor(busy, now), 0s);
-  EXPECT_TRUE(followers.Refuses(busy, now));
-  EXPECT_FALSE(followers.Refuses(quiet, now));
-  EXPECT_EQ(followers.PauseFor(quiet, now), 0s);
-  EXPECT_FALSE(followers.Refuses(busy, now + 7s));
-  EXPECT_GT(followers.PauseFor(busy, now + 7s), 0s);
-  followers.SetLogIsNearItsLimit(false);
-  EXPECT_FALSE(followers.Refuses(busy, now + 7s));
-  EXPECT_TRUE(followers.Refuses({.table = kBusy, .in_feed = 100, .relay_delay = 6s}, now + 7s));
+  const WriteForConsumers busy{.table = kBusy, .in_feed = kMegabyte, .in_log = kMegabyte};
+  const WriteForConsumers quiet{.table = kQuiet, .in_feed = 100, .in_log = 100};
+  ChangeConsumers consumers;
+  consumers.SetLogIsNearItsLimit(true);
+  EXPECT_FALSE(consumers.Refuses(busy, now));
+  EXPECT_EQ(consumers.PauseFor(busy, now), 0s);
+  EXPECT_TRUE(consumers.Refuses(busy, now));
+  EXPECT_FALSE(consumers.Refuses(quiet, now));
+  EXPECT_EQ(consumers.PauseFor(quiet, now), 0s);
+  EXPECT_FALSE(consumers.Refuses(busy, now + 7s));
+  EXPECT_GT(consumers.PauseFor(busy, now + 7s), 0s);
+  consumers.SetLogIsNearItsLimit(false);
+  EXPECT_FALSE(consumers.Refuses(busy, now + 7s));
+  EXPECT_TRUE(consumers.Refuses({.table = kBusy, .in_feed = 100, .relay_delay = 6s}, now + 7s));
 }
 
-TEST(Followers, RationOfAReplicaThatIsFarBehindIsHalfOfItsPace) {
+TEST(ChangeConsumers, WriteBudgetOfAReplicaThatIsFarBehindIsHalfOfItsPace) {
   const TimePoint now = TimePoint() + 1h;
-  const FollowedWrite write{.table = kBusy, .in_outbox = kMegabyte};
+  const WriteForConsumers write{.table = kBusy, .in_outbox = kMegabyte};
   const auto taken_at_once = [&](TimePoint far_behind_until) {
-    Followers followers;
-    WriterPace& replica = followers.Replica(kBusy, 7);
+    ChangeConsumers consumers;
+    WriterPace& replica = consumers.Replica(kBusy, 7);
     replica.OnBehind(0, now - 1s);
     replica.OnBehind(10 * kMegabyte, now);
     replica.OnFarBehind(far_behind_until);
     int taken = 0;
-    for (; taken < 100 && !followers.Refuses(write, now); ++taken) followers.PauseFor(write, now);
+    for (; taken < 100 && !consumers.Refuses(write, now); ++taken) consumers.PauseFor(write, now);
     return taken;
   };
   EXPECT_EQ(taken_at_once(now), 100);

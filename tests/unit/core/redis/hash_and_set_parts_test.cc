@@ -1,4 +1,4 @@
-#include "node/core/redis/large_key.h"
+#include "node/core/redis/hash_and_set_parts.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

@@ -1,4 +1,4 @@
-#include "node/core/topology/site_change.h"
+#include "node/core/topology/site_change_and_pairing.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

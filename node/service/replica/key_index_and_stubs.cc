@@ -1,4 +1,4 @@
-#include "node/service/replica/key_index.h"
+#include "node/service/replica/key_index_and_stubs.h"
 
 #include <algorithm>
 #include <utility>

@@ -16,7 +16,7 @@ class OwnReplica {
   enum class Origin : uint8_t { kHere, kOtherSite };
 
   // Both outlive it.
-  OwnReplica(consistent::View* view, Surroundings* surroundings) : view_(view), surroundings_(surroundings) {}
+  OwnReplica(consistent::View* view, ProcedureContext* context) : view_(view), context_(context) {}
 
   // Precedes all other calls. kCorrupt: the call does not name the record, or the record is malformed.
   Status Read(ReplicaId id);
@@ -40,7 +40,7 @@ class OwnReplica {
   void AddToOutbox(const ItemChange& change);
 
   consistent::View* view_;
-  Surroundings* surroundings_;
+  ProcedureContext* context_;
   ReplicaId id_ = 0;
   size_t key_ = 0;
   std::optional<ReplicaRecord> record_;

@@ -1,4 +1,4 @@
-#include "node/core/table/own_replica.h"
+#include "node/core/table/global/replica_stamps_and_outbox.h"
 
 #include "common/base/check.h"
 #include "node/core/table/item/codec.h"
@@ -74,11 +74,11 @@ void OwnReplica::OnChange(const ItemChange& change, Origin origin) {
   const bool deletes = change.item.empty();
   // Rule G10. An item that arrives is no change for a history point either, because the progress goes back with it.
   if (origin == Origin::kHere || deletes) {
-    record_->CountChange(surroundings_->leader_epoch);
+    record_->CountChange(context_->leader_epoch);
     AddToOutbox(change);
   }
   if (origin == Origin::kHere) record_->last_own = record_->end;
-  KeyName delete_marker = surroundings_->layout.DeleteMarker(id_, change.key);
+  KeyName delete_marker = context_->layout.DeleteMarker(id_, change.key);
   if (deletes) {
     record_->last_delete_marker = record_->end;
     view_->Put(std::move(delete_marker),
@@ -91,13 +91,12 @@ void OwnReplica::OnChange(const ItemChange& change, Origin origin) {
 void OwnReplica::AddToOutbox(const ItemChange& change) {
   const OutboxEntry entry{change.key, change.item.size()};
   record_->end += entry.length();
-  view_->Put(surroundings_->layout.OutboxEntry(id_, PartitionIn(change.bucket, change.key), record_->end),
-             Encode(entry));
+  view_->Put(context_->layout.OutboxEntry(id_, PartitionIn(change.bucket, change.key), record_->end), Encode(entry));
   // Rule G8. The later half stays for the receivers that keep up.
-  if (const uint64_t most = surroundings_->outbox_bytes_max; record_->end - record_->floor > most)
+  if (const uint64_t most = context_->outbox_bytes_max; record_->end - record_->floor > most)
     record_->floor = record_->end - most / 2;
-  DYNAMO_CHECK(record_->end - record_->floor <= surroundings_->outbox_bytes_max);
-  surroundings_->replica_news = {id_, record_->end};
+  DYNAMO_CHECK(record_->end - record_->floor <= context_->outbox_bytes_max);
+  context_->replica_news = {id_, record_->end};
 }
 
 }  // namespace dynamo::table

@@ -1,4 +1,4 @@
-#include "node/core/table/followers.h"
+#include "node/core/table/change_consumers.h"
 
 #include <algorithm>
 
@@ -7,7 +7,7 @@ namespace {
 
 using FractionalSeconds = std::chrono::duration<double>;
 
-// The follower's pace is the mean of about this time, which spans several uploads of the log.
+// The consumer's pace is the mean of about this time, which spans several uploads of the log.
 constexpr double kMeasuredSeconds = 8;
 
 }  // namespace
@@ -41,8 +41,8 @@ bool WriterPace::HoldsWritersBack(TimePoint now) const {
 
 double WriterPace::BytesPerSecond(Duration silence) const {
   if (seconds_ == 0) return kBytesPerSecondMin;
-  const double of_follower = bytes_ / (seconds_ + FractionalSeconds(silence).count());
-  return std::max(of_follower / 2 / static_cast<double>(busy_tables_), kBytesPerSecondMin);
+  const double of_consumer = bytes_ / (seconds_ + FractionalSeconds(silence).count());
+  return std::max(of_consumer / 2 / static_cast<double>(busy_tables_), kBytesPerSecondMin);
 }
 
 Duration WriterPace::PauseFor(uint64_t table, uint64_t bytes, TimePoint now) {
@@ -55,14 +55,14 @@ Duration WriterPace::PauseFor(uint64_t table, uint64_t bytes, TimePoint now) {
   return std::max(begins - now - kBurst, Duration(0));
 }
 
-void Followers::Review(TimePoint now) {
-  const auto is_current = [now](const auto& follower) { return !follower.second.IsBehind(now); };
+void ChangeConsumers::Review(TimePoint now) {
+  const auto is_current = [now](const auto& consumer) { return !consumer.second.IsBehind(now); };
   std::erase_if(relays_, is_current);
   std::erase_if(replicas_, is_current);
-  std::erase_if(rations_, [now](const auto& table) { return table.second < now; });
+  std::erase_if(budget_used_until_, [now](const auto& table) { return table.second < now; });
 }
 
-std::optional<double> Followers::RationOf(const FollowedWrite& write, TimePoint now) const {
+std::optional<double> ChangeConsumers::WriteBudgetOf(const WriteForConsumers& write, TimePoint now) const {
   const bool is_logged = write.in_log > 0;
   if (write.relay_delay > kRelayIsFarBehindAfter || (is_logged && log_is_near_limit_))
     return WriterPace::kBytesPerSecondMin;
@@ -70,30 +70,30 @@ std::optional<double> Followers::RationOf(const FollowedWrite& write, TimePoint 
   if (is_logged && log_.IsFarBehind(now)) least = log_.BytesPerSecond();
   for (auto at = replicas_.lower_bound({write.table, 0}); at != replicas_.end() && at->first.first == write.table;
        ++at) {
-    const double ration = at->second.BytesPerSecond();
-    if (at->second.IsFarBehind(now)) least = std::min(least.value_or(ration), ration);
+    const double budget = at->second.BytesPerSecond();
+    if (at->second.IsFarBehind(now)) least = std::min(least.value_or(budget), budget);
   }
   return least;
 }
 
-bool Followers::Refuses(const FollowedWrite& write, TimePoint now) const {
-  if (!RationOf(write, now)) return false;
-  const auto used_until = rations_.find(write.table);
-  return used_until != rations_.end() && used_until->second > now + WriterPace::kPauseMax;
+bool ChangeConsumers::Refuses(const WriteForConsumers& write, TimePoint now) const {
+  if (!WriteBudgetOf(write, now)) return false;
+  const auto used_until = budget_used_until_.find(write.table);
+  return used_until != budget_used_until_.end() && used_until->second > now + WriterPace::kPauseMax;
 }
 
-Duration Followers::PauseForRation(const FollowedWrite& write, TimePoint now) {
-  const std::optional<double> ration = RationOf(write, now);
-  if (!ration) return {};
-  TimePoint& used_until = rations_[write.table];
+Duration ChangeConsumers::PauseForWriteBudget(const WriteForConsumers& write, TimePoint now) {
+  const std::optional<double> budget = WriteBudgetOf(write, now);
+  if (!budget) return {};
+  TimePoint& used_until = budget_used_until_[write.table];
   const TimePoint begins = std::max(used_until, now);
-  const FractionalSeconds takes(static_cast<double>(std::max(write.in_feed, write.in_outbox)) / *ration);
+  const FractionalSeconds takes(static_cast<double>(std::max(write.in_feed, write.in_outbox)) / *budget);
   used_until = begins + std::chrono::duration_cast<Duration>(takes);
   return std::max(begins - now - WriterPace::kBurst, Duration(0));
 }
 
-Duration Followers::PauseFor(const FollowedWrite& write, TimePoint now) {
-  Duration pause = std::max(PauseForRation(write, now), log_.PauseFor(write.table, write.in_log, now));
+Duration ChangeConsumers::PauseFor(const WriteForConsumers& write, TimePoint now) {
+  Duration pause = std::max(PauseForWriteBudget(write, now), log_.PauseFor(write.table, write.in_log, now));
   if (const auto relay = relays_.find(write.partition); relay != relays_.end())
     pause = std::max(pause, relay->second.PauseFor(write.table, write.in_feed, now));
   for (auto at = replicas_.lower_bound({write.table, 0}); at != replicas_.end() && at->first.first == write.table; ++at)
@@ -101,7 +101,7 @@ Duration Followers::PauseFor(const FollowedWrite& write, TimePoint now) {
   return pause;
 }
 
-void Followers::OnReplicaProgress(uint64_t table, uint64_t receiver, uint64_t bytes) {
+void ChangeConsumers::OnReplicaProgress(uint64_t table, uint64_t receiver, uint64_t bytes) {
   if (const auto replica = replicas_.find({table, receiver}); replica != replicas_.end())
     replica->second.OnProgress(bytes);
 }

@@ -8,18 +8,18 @@
 
 namespace dynamo {
 
-class Holdings {
+class TenantUsage {
  public:
-  // Counts an amount until it is destroyed. The Holdings outlive it.
+  // Counts an amount until it is destroyed. The TenantUsage outlives it.
   class Hold {
    public:
-    Hold(Holdings* all, Tenant tenant, size_t amount);
+    Hold(TenantUsage* all, Tenant tenant, size_t amount);
     ~Hold();
     Hold(const Hold&) = delete;
     Hold& operator=(const Hold&) = delete;
 
    private:
-    Holdings* all_;
+    TenantUsage* all_;
     Tenant tenant_;
     size_t amount_;
   };

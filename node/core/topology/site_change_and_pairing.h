@@ -1,4 +1,5 @@
-// Topology changes that concern sites. Without I/O, like member_change.h.
+// Topology changes that concern sites, and the checks by which two sites pair for a bucket type. Without I/O, like
+// member_change.h.
 #pragma once
 
 #include "node/core/topology/member_change.h"

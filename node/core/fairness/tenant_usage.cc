@@ -1,14 +1,14 @@
-#include "node/core/fairness/holdings.h"
+#include "node/core/fairness/tenant_usage.h"
 
 namespace dynamo {
 
-Holdings::Hold::Hold(Holdings* all, Tenant tenant, size_t amount) : all_(all), tenant_(tenant), amount_(amount) {
+TenantUsage::Hold::Hold(TenantUsage* all, Tenant tenant, size_t amount) : all_(all), tenant_(tenant), amount_(amount) {
   if (amount_ == 0) return;
   all_->held_[tenant_] += amount_;
   all_->total_ += amount_;
 }
 
-Holdings::Hold::~Hold() {
+TenantUsage::Hold::~Hold() {
   if (amount_ == 0) return;
   const auto own = all_->held_.find(tenant_);
   own->second -= amount_;
@@ -16,7 +16,7 @@ Holdings::Hold::~Hold() {
   all_->total_ -= amount_;
 }
 
-bool Holdings::IsModest(Tenant tenant, size_t more, size_t limit) const {
+bool TenantUsage::IsModest(Tenant tenant, size_t more, size_t limit) const {
   const auto own = held_.find(tenant);
   const bool holds = own != held_.end();
   const size_t tenants = held_.size() + (holds ? 0 : 1);

@@ -11,7 +11,7 @@
 
 namespace dynamo {
 
-struct SharedWrites {
+struct CrossSiteWrites {
   // For a write of a shared type that was coordinated here, before it is acknowledged.
   std::function<void(const PlacedKey&, SiteQueue::Entry)> queue;
   // Other replicas may have such a write, but this node has failed to store it.
