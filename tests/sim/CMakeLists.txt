@@ -14,7 +14,7 @@ get_target_property(service_sources dynamo_service SOURCES)
 list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/redis/key_state.cc" "${PROJECT_SOURCE_DIR}/node/core/redis/key_value.cc")
 file(GLOB consistent_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/node/core/consistent/*.cc")
 foreach(part IN ITEMS exchange fence global/replica_stamps_and_outbox global/send_progress item_writer procedures replica_record
-                      replication seals stream_shards)
+                      replication seals stream_shards transaction_status)
   list(APPEND service_sources "${PROJECT_SOURCE_DIR}/node/core/table/${part}.cc")
 endforeach()
 list(APPEND service_sources ${consistent_sources}

@@ -12,12 +12,10 @@
 #include "node/core/table/replication.h"
 #include "node/core/table/seals.h"
 #include "node/core/table/tasks.h"
+#include "node/core/table/transaction_status.h"
 
 namespace dynamo::table {
 namespace {
-
-// For so long, a pending transaction keeps its token from another request.
-constexpr WallMicros kPendingMicros = 5 * kMicrosOfSecond;
 
 Error TooLargeForOneCall() { return {Errc::kTooLarge, "the items are too large for one call"}; }
 
@@ -361,29 +359,14 @@ class ProcedureRun {
     return Finished();
   }
 
-  // Rules 18 and 23. Replacing a pending status cancels its transaction.
-  bool Outlasts(const TransactionStatus& there, size_t key, const TransactionStatus& next) const {
-    if (there.committed || there.turn > next.turn) return true;
-    return there.attempt != 0 && !HasAge(view_->Get(key).siblings.front(), kPendingMicros);
-  }
+  Result<TransactionStatus> Serve(Begin begin) { return BeginStatus(std::move(begin), view_); }
+  Result<Decided> Serve(const Decide& decide) { return DecideStatus(decide, view_); }
 
-  Result<TransactionStatus> Serve(Begin begin) {
-    TransactionStatus there;
-    if (!ReadAt(0, &there)) return Fail(MalformedRecord());
-    if (there.home ? there.request_hash != begin.request_hash : Outlasts(there, 0, begin)) return there;
-    // Rule 22. The ten minutes of a claim begin with its first request.
-    std::optional<WallMicros> since;
-    if (there.home) {
-      view_->UseReserve();  // The claim takes no further space, and its transaction may have committed.
-      begin.home = there.home;
-      since = view_->Get(0).siblings.front().last_modified_us;
-    }
-    if (begin.home) begin.turn = view_->version();
-    if (begin.only_deletes) view_->CountAsDeletion();
-    Content status;
-    status.value = Encode<TransactionStatus>(begin);
-    view_->Put(0, std::move(status), since);
-    return begin;
+  Result<Swept> Serve(const Forget& forget) {
+    if (context_->reserve_is_low) return Fail(DeletionsWait());
+    if (Status forgotten = ForgetStatuses(forget, layout_, view_); !forgotten)
+      return Fail(std::move(forgotten.error()));
+    return SweptPage();
   }
 
   // Rule 21.
@@ -393,7 +376,7 @@ class ProcedureRun {
     if (keys() != status_key + (status ? 1 : 0)) return Fail(MalformedRecord());
     TransactionStatus earlier;
     if (status && !ReadAt(status_key, &earlier)) return Fail(MalformedRecord());
-    if (status && Outlasts(earlier, status_key, *status)) return WrittenTogether{{}, earlier};
+    if (status && Outlasts(earlier, *status, *view_, status_key)) return WrittenTogether{{}, earlier};
     if (BytesOfItems() > kTogetherBytesMax) return Fail(TooLargeForOneCall());
 
     WrittenTogether reply;
@@ -451,51 +434,13 @@ class ProcedureRun {
     return bytes;
   }
 
-  // Rule 14.
-  Result<Decided> Serve(const Decide& decide) {
-    TransactionStatus status;
-    if (!ReadAt(0, &status)) return Fail(MalformedRecord());
-    if (status.attempt != decide.attempt) return Decided{Decision::kCancelled};
-    if (status.committed) return DecisionIn(status);
-    view_->UseReserve();
-    status.committed = decide.wanted == Decision::kCommitted;
-    status.stamp = decide.stamp;
-    status.time = decide.time;
-    if (status.committed) PutAt(0, Encode(status));
-    if (decide.wanted == Decision::kCancelled) Cancel(status);
-    return Decided{decide.wanted, decide.stamp.value_or(0), decide.time.value_or(0)};
-  }
-
-  // Rule 23.
-  void Cancel(TransactionStatus status) {
-    if (!status.turn || status.home) return view_->Delete(0);
-    status.attempt = 0;
-    PutAt(0, Encode(status));
-  }
-
-  // Rule 19.
-  Result<Swept> Serve(const Forget& forget) {
-    if (context_->reserve_is_low) return Fail(DeletionsWait());
-    for (const auto& [key, value] : view_->page()->values) {
-      const Result<TransactionStatus> status = Decode<TransactionStatus>(value.content.value);
-      if (!status) return Fail(status.error());
-      if (value.dot.counter >= forget.before || std::ranges::binary_search(forget.held, status->attempt)) continue;
-      if (HasAge(value, status->answers_for_token() ? kTokenMicros : kPendingMicros))
-        view_->PutTombstone({layout_.Bucket(BucketKind::kStatuses), key});
-    }
-    return SweptPage();
-  }
-
-  bool HasAge(const Sibling& value, WallMicros age) const {
-    return AreApart(value.last_modified_us, view_->now(), age);
-  }
-
   // ---- Streams
 
   Result<Swept> Serve(const Trim& trim) {
     view_->UseReserve();
     for (const auto& [key, value] : view_->page()->values) {
-      if (!HasAge(value, trim.age) || !AreApart(value.last_modified_us, trim.now, trim.age)) return Swept();
+      const WallMicros written = value.last_modified_us;
+      if (!AreApart(written, view_->now(), trim.age) || !AreApart(written, trim.now, trim.age)) return Swept();
       if (key > ValueAt(0)) PutAt(0, key);
     }
     return SweptPage();

@@ -10,9 +10,6 @@
 
 namespace dynamo::table {
 
-// For so long, a committed transaction answers for its token.
-inline constexpr WallMicros kTokenMicros = 600'000'000;
-
 // By the stream's id and the prefix of the shard.
 using RecordsOfShards = std::map<std::pair<uint64_t, uint32_t>, uint64_t>;
 

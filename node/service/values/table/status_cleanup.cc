@@ -1,6 +1,6 @@
 #include "node/service/values/table/status_cleanup.h"
 
-#include "node/core/table/procedures.h"
+#include "node/core/table/transaction_status.h"
 #include "node/service/values/table/lock_resolver.h"
 
 namespace dynamo::table {
