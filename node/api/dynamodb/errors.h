@@ -43,6 +43,7 @@ template <class... Arguments>
 tl::unexpected<Error> InvalidValues(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
   return Fail(table::InvalidParameter(fmt::vformat(text, fmt::make_format_args(arguments...))));
 }
+// Gives an invalid argument the prefix that AWS has for the errors of its validation.
 inline tl::unexpected<Error> AsValidationError(Error error) {
   if (error.code == Errc::kInvalidArgument && error.As<Exception>() == nullptr)
     error.message.insert(0, "1 validation error detected: ");

@@ -1,4 +1,7 @@
 // Runs the calls that wait at a leader one after the other, and collects their writes for one step (rules 8 and 9).
+//
+// A *step* is the writes that a group decides together. It also writes *receipts*: the replies to each node's recent
+// changes, by which a repeated change runs only once.
 #pragma once
 
 #include <cstddef>

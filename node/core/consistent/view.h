@@ -86,7 +86,8 @@ class View {
   void Wait();
   void WakeOthers();
 
-  // A full disk takes all writes of this call. They are few, or finish what was admitted before.
+  // A full disk takes all writes of this call into its *reserve*, the space that it keeps free. They are few, or finish
+  // what was admitted before.
   void UseReserve() { need_ = Space::kForBookkeeping; }
   // The call deletes something, and its values count as tombstones do.
   void CountAsDeletion() { need_ = std::min(need_, Space::kForDeletions); }

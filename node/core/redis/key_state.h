@@ -70,7 +70,7 @@ class KeyState {
   void SetExpiry(uint64_t at_ms);
   void Remove();
 
-  // What RemoveMarked needs to remove the present value later.
+  // What RemoveMarked needs to remove the present value later, as RENAME does with its source.
   Bytes Mark() const;
   // Removes what the key had at the mark, and keeps what was written since. Needs all fields. False: it is no mark.
   bool RemoveMarked(std::string_view mark);

@@ -1,4 +1,4 @@
-// Slows down the writers of a table while something that follows its writes is behind: the relay to indexes and
+// Slows down the writers of a table while a *consumer* of its changes is behind: the relay to indexes and
 // streams, the log, or a replica at another site (docs/dev/tables.md).
 //
 // The answer to a write waits, so that the writers together go at half the pace of the consumer. Only a consumer that

@@ -1,4 +1,7 @@
 // Plans and stores the changes of items in one call, with their index entries, stream records and entries of the feed.
+//
+// The *feed* is the partition's ordered log of changes. The *relay*, a job of the leader, reads it and sends the
+// changes of global indexes and streams to their partitions. One such call is a *delivery*.
 #pragma once
 
 #include "node/core/table/item_change.h"
@@ -12,7 +15,7 @@ struct PlannedWrite {
   bool differs = false;                   // The item has other attributes afterwards.
 };
 
-// Whether a full disk takes the change.
+// Whether a full disk takes the change into its *reserve*, the space that it keeps for deletions.
 bool FitsIntoReserve(const ItemChange& change);
 
 class ItemWriter {

@@ -1,3 +1,5 @@
+// Rules with a plain number, F or T are in docs/dev/tables.md, those with R in docs/dev/recovery.md, and those with G
+// in docs/dev/global-tables.md.
 #include "node/core/table/procedures.h"
 
 #include <functional>
@@ -114,7 +116,7 @@ class ProcedureRun {
 
   uint32_t partition() const { return writer_.partition(); }
 
-  // Rule 2.
+  // Rule 2. The fence has the lowest revision of the table's definition that this partition accepts.
   bool PassesFence() {
     const Revision revision = in_.Varint();
     ReadField(in_, &schema_);

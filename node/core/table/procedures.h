@@ -1,4 +1,8 @@
 // The procedures of tables. Each runs at the leader of one partition, and all its writes take effect together.
+//
+// The *fence* is the partition's record of the oldest definition that it accepts for each table, and has the locks of
+// transactions. The *feed* is the partition's ordered log of changes. The *reserve* is the disk space that a full disk
+// keeps for deletions and bookkeeping.
 #pragma once
 
 #include <functional>

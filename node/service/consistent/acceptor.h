@@ -2,6 +2,9 @@
 //
 // Messages are handled one at a time, in order, but do not wait for each other's syncs. The objects of the slot stay
 // in memory only until they are merged.
+//
+// The *slot* is no position in a log: it holds the last step that this owner has accepted, and the step before it. To
+// *merge* a decided step is to write its objects to the store.
 #pragma once
 
 #include <cstdint>

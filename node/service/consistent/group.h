@@ -11,7 +11,8 @@ namespace dynamo::consistent {
 
 class Group {
  public:
-  // A leader gives the group back to an earlier owner that has been fit for this time, and is not behind.
+  // A leader gives the group back to an earlier owner that is not behind, and for this time has been the best one
+  // to lead (GroupContext::BestOwner).
   static constexpr Duration kGiveBackAfter = std::chrono::seconds(10);
 
   // The pointers outlive it.

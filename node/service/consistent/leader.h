@@ -1,6 +1,10 @@
 // Leads one group on this node: opens a term, and decides the calls that wait as one step after the other.
 //
 // Each call gets one answer: its reply, kTimeout if its step may still be decided, or another error if it has not run.
+//
+// A *term* is a ballot of Paxos. A *step* is the writes that the group decides in one round trip. There is no log: each
+// owner has one *slot*, with the last step that it has accepted and the one before. Once a step is decided, an owner
+// *merges* it, that is, writes its objects to the store.
 #pragma once
 
 #include <chrono>
@@ -74,7 +78,8 @@ class Leader {
   // A call that waits for another one is put aside for at most twice this time, so that its sender hears in time.
   static constexpr Duration kAsideFor = std::chrono::milliseconds(100);
 
-  // A lazy change waits at most for this time, and only while all that wait would add little to the step of a client.
+  // A *lazy* change, for which no client waits, rides along with the step of a client. It waits at most for this time,
+  // and only while all that wait would add little to that step.
   static constexpr Duration kLazyFor = std::chrono::milliseconds(100);
   static constexpr size_t kLazyCallsMax = 32, kLazyBytesMax = 48u << 10;
 

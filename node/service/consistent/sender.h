@@ -1,5 +1,8 @@
 // Brings the calls of this node's clients to the leader of one group. It numbers the changes, so that it can repeat
 // them at other owners: a change of the leader is a pause for the client, and no error (rule 9).
+//
+// A *group* is the owners of one partition. It stores its replies to this node in a *receipt*, so that a repeated
+// change runs only once.
 #pragma once
 
 #include <chrono>

@@ -4,6 +4,8 @@
 // A message stands for requests to accept, so no rule changes. The leader sends before its own write is visible. That
 // is safe because a term ends with a step that fails, and with the start of the node. A Round decides what the step
 // batcher leaves.
+//
+// A *wake-up* is one iteration of the shard's event loop. A *notice* tells an owner that a step is decided.
 #pragma once
 
 #include <chrono>

@@ -41,7 +41,8 @@ bool LacksSpace(ShardContext& shard, const WriteTask& task, const WriteOps& ops)
       .has_value();
 }
 
-// A compaction holds a key of each table, and each open table keeps its first and its last one.
+// A large set or hash is stored as a *head*, which sums it up, and one *record* for each element, whose name is in the
+// record's key. A compaction holds a key of each SST file, and each open SST file keeps its first and its last one.
 Status CheckNamesOfRecords(const WriteOps& ops, size_t bytes_max) {
   constexpr size_t kBytesBeforeAName = kHash128Bytes + 1;
   for (const WriteOp& op : ops) {
@@ -98,6 +99,7 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
   const KeyPtr key = op->task_.key;
   Result<KeyLocks::Guard> guard = co_await shard->store.Lock(key);
   if (!guard) co_return op->Refuse(std::move(guard.error()));
+  // Replicas reject the write if they remove tombstones of the partition after this moment.
   op->reap_generation_ = shard->generations.Of(key->partition);
   Status begun = co_await op->task_.mutation->Read(op->task_.deadline);
   if (begun) begun = op->Begin();
@@ -137,7 +139,9 @@ Async<> PutOperation::Run(std::shared_ptr<PutOperation> op) {
               stored ? op->ReplyOfStored() : ReplicaReply{});
 }
 
-// Not before the verdict: if the entry becomes a gap, the comparison must find the write at the replicas.
+// Queues the write for the other sites that share its bucket type. An entry that cannot be queued becomes a *gap*: a
+// note that those sites may lack writes, which a comparison then finds. So this follows the verdict, when the replicas
+// have the write.
 void PutOperation::QueueForSites(bool may_be_reaped) const {
   if (message_ == nullptr || refused_ || shard_->sites().SharingOf(task_.key->key.type) == nullptr) return;
   if (failed_here_) return shard_->cross_site_writes.open_gap(*task_.key);

@@ -35,7 +35,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
     bool replan = false;
   };
   // Resumes when the fate of the write is known, or when the deadline has passed.
-  // Waits for the room that the mutation needs, with `wait` if that is given.
+  // Waits for *room*, the memory that the mutation reserves for the key's value, with `wait` if that is given.
   using WaitForRoom = std::function<Async<Result<MemoryQuota::Share>>(size_t bytes)>;
   static Async<Outcome> Execute(LocalShard* shard, WriteTask task, WaitForRoom wait = nullptr);
 
@@ -83,8 +83,8 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::ResendCurrent action);
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::KeepHint action);
   static Async<> Do(std::shared_ptr<PutOperation> op, ReplicatedWrite::MergeHere action);
-  // Once the partition has another reap generation, the message would be rejected. Replaces it by the stored object.
-  // False: this node does not store the write.
+  // Once the partition has another *reap generation*, which rises whenever its tombstones are removed, the message
+  // would be rejected. Replaces it by the stored object. False: this node does not store the write.
   static Async<bool> RefreshMessage(std::shared_ptr<PutOperation> op);
 
   LocalShard* shard_;
@@ -102,7 +102,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   std::vector<NodeId> stored_by_;  // Before the verdict.
   std::optional<Error> refused_;
   std::optional<Error> no_space_;  // Of a replica that has refused the write for that reason.
-  bool sends_unbatched_ = false;   // No batch has stored it: it was refused, or had no company.
+  bool sends_unbatched_ = false;   // No batch has stored it: it was refused, or was alone in its batch.
   bool replan_ = false;
   bool failed_here_ = false;
   bool written_here_ = false;

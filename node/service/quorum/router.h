@@ -89,7 +89,8 @@ Async<Reply> Router::RunCounted(Operation operation, KeyPtr key, Origin origin, 
     const BucketType* const type = shard_->TypeOf(key->key);
     if (type != nullptr && type->deleted()) reply = Fail(DeletedMeanwhile(key->key.type));
   }
-  // Only the node that the client asked counts a request. A drained site refuses writes on purpose.
+  // Only the node that the client asked counts a request. A site that an administrator has *drained*, to move its
+  // clients to other sites, refuses writes on purpose.
   if (!origin.forwarded &&
       (reply || !shard_->sites().drained || shard_->sites().CheckWritable(key->key.type) != Fail(reply.error())))
     shard_->metrics->OnCoordinated(operation, reply ? nullptr : &reply.error(), shard_->Now() - began);
@@ -120,6 +121,7 @@ Async<Reply> Router::Write(Kind* kind, KeyPtr key, Request request, Origin origi
         task->full_disks = full_disks;
       }
       if (no_space && IsQuorumImpossible(*task)) co_return Fail(*no_space);
+      // A *late* member counts as down because it has not answered probes in time, but may be only busy.
       if (!shard_->view()->late.empty() && IsQuorumImpossible(*task) &&
           co_await shard_->WaitForLateMembers(origin.deadline))
         continue;

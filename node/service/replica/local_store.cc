@@ -142,9 +142,12 @@ void LocalStore::OnReadFailed(const PlacedKey& key, const Error& error) {
 Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::optional<ValuePresence> change) {
   CheckLocked(*key);
   if (writing_) writing_(*key, ops);
+  // The *journal* lists the stored states for anti-entropy, each by a *note*. Notes go to the disk in the object's
+  // batch, as a part of the journal's *tail*.
   Bytes notes;
   if (change) shard_->journal.Note(*key, ops, &notes);
-  // This comes last, because it may replace the object by a stub.
+  // This comes last, because it may replace the object by a *stub*: its digest and size, while the key index has its
+  // bytes.
   if (change) shard_->key_index.OnWrite(*key, *change, &ops);
   shard_->journal.AddToTail(notes, &ops);
   // A write that a nearly full disk accepts does not show that there is space again.

@@ -1,7 +1,8 @@
 // The objects of one shard on this node's disk and in its cache. All writes of objects and hints go through this class.
 //
 // A writer holds the key's lock from its read until its write is visible; each write asserts that. Objects are passed
-// encoded, and empty bytes mean that there is no object.
+// encoded, and empty bytes mean that there is no object. A large set or hash is stored as a *head*, which sums it up,
+// and one *record* for each element.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
-// Sends the writes that a shard has for another node in one wake-up in one message. That node stores them in one step
-// and answers with a byte for each (ObjectBatches).
+// Sends the writes that a shard has for another node in one *wake-up*, an iteration of its event loop, in one message.
+// That node stores them in one step and answers with a byte for each (ObjectBatches).
 //
 // Only what is ordinary travels so. A write that the node does not store is sent alone, and that answer tells why.
 #pragma once

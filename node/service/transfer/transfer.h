@@ -4,6 +4,9 @@
 //
 // What was copied is known in memory only. After a start this node compares what it has with the owner, whatever the
 // disk has lost, and copies only the leaves of the Merkle tree that differ.
+//
+// Partitions of consistent bucket types move here, too. Their promises and accepted steps are not copied, so a receiver
+// first has an empty change decided (Groups::Settle; rule 11 of docs/dev/consistent.md).
 #pragma once
 
 #include <functional>

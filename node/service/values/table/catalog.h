@@ -47,6 +47,8 @@ class Catalog {
   // Precedes the activation of a table that was filled, so that no cut has it as active without its items (rule R4).
   Async<> RaiseClock();
 
+  // A partition's *fence* is its record of the lowest revision of each table's definition that it accepts.
+  //
   // Adds the fence, the revision and the schema to a call on items, and repeats the call with a newer definition while
   // the fence refuses it. Without a majority, any owner answers a LEADER_READ. `index_id`: the call needs that index.
   // `call` outlives the coroutine.

@@ -240,6 +240,8 @@ class PageReader {
 
 }  // namespace
 
+// Repeats the call while a transaction has the item locked. RunFenced lets the partition's *fence*, its record of the
+// oldest definition of the table that it accepts, refuse a call that was made with an older one.
 Async<Result<Written>> RunWrite(Catalog* catalog, TablePtr table, consistent::Call call, TimePoint patient_until) {
   const ShardEnv& env = catalog->calls()->shard()->env;
   for (Backoff backoff = PausesForALock();;) {
