@@ -54,7 +54,6 @@ spec:
                 - {rule: "!has(self.localSecondaryIndexes) || self.localSecondaryIndexes.all(i, size(self.keySchema) == 2 && i.keySchema[0].attributeName == self.keySchema[0].attributeName)", message: "a local index needs a table with a RANGE key, and the HASH key of that table"}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: "Name of the DynamoCluster in the same namespace."}
-                tableName: {type: string, minLength: 3, maxLength: 255, pattern: "^[-_.A-Za-z0-9]+$", description: "Name of the table. If not set, that of the resource."}
                 attributeDefinitions:
                   type: array
                   description: "The types of the attributes that keys use."
@@ -91,6 +90,7 @@ spec:
                     properties:
                       attributeName: {type: string, minLength: 1, maxLength: 255, description: "Name of the attribute."}
                       keyType: {type: string, enum: [HASH, RANGE], description: "HASH for the partition key, RANGE for the sort key."}
+                tableName: {type: string, minLength: 3, maxLength: 255, pattern: "^[-_.A-Za-z0-9]+$", description: "Name of the table. If not set, that of the resource."}
                 globalSecondaryIndexes:
                   type: array
                   description: "An index that is added is built while the table is in use. One that is removed is deleted."

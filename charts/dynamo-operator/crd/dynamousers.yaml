@@ -45,7 +45,7 @@ spec:
               required: [cluster]
               x-kubernetes-preserve-unknown-fields: true
               x-kubernetes-validations:
-                - {rule: "size(dyn(self)) == 1 + (has(self.passwordSecret) ? 1 : 0) + (has(self.grants) ? 1 : 0) + (has(self.limits) ? 1 : 0) + (has(self.serviceAccounts) ? 1 : 0) + (has(self.rotateToken) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, passwordSecret, serviceAccounts, rotateToken, grants and limits"}
+                - {rule: "size(dyn(self)) == 1 + (has(self.passwordSecret) ? 1 : 0) + (has(self.serviceAccounts) ? 1 : 0) + (has(self.rotateToken) ? 1 : 0) + (has(self.grants) ? 1 : 0) + (has(self.limits) ? 1 : 0)", message: "a field is unknown or has no value; the fields are cluster, passwordSecret, serviceAccounts, rotateToken, grants and limits"}
                 - {rule: "self.cluster == oldSelf.cluster", message: cluster cannot be changed}
               properties:
                 cluster: {type: string, minLength: 1, maxLength: 36, pattern: "^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$", description: Name of the DynamoCluster in the same namespace.}
@@ -90,7 +90,7 @@ spec:
                     required: [permissions]
                     x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-validations:
-                      - {rule: "size(dyn(self)) == 1 + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0) + (has(self.table) ? 1 : 0)", message: "a field is unknown or has no value; the fields are permissions, table, type and bucket"}
+                      - {rule: "size(dyn(self)) == 1 + (has(self.table) ? 1 : 0) + (has(self.type) ? 1 : 0) + (has(self.bucket) ? 1 : 0)", message: "a field is unknown or has no value; the fields are permissions, table, type and bucket"}
                       - {rule: "!has(self.table) || !has(self.type)", message: "table stands alone, without type and bucket"}
                       - {rule: "!has(self.table) || self.permissions.all(p, p.startsWith('dynamodb.'))", message: a table takes only the dynamodb permissions}
                       - {rule: "!has(self.bucket) || has(self.type)", message: a bucket needs its type}

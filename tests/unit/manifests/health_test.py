@@ -49,7 +49,7 @@ def health(kind: str, *conditions: str, observed: int = 2) -> str:
 
 class HealthTest(unittest.TestCase):
     def test_every_kind_has_the_check(self) -> None:
-        self.assertEqual(len(KINDS), 7)
+        self.assertEqual(len(KINDS), 8)
         self.assertEqual(sorted(re.findall(r"^  resource\.customizations\.health\.dynamo\.internal_(\w+): [&*]health", PATCH, re.M)), KINDS)
 
     def test_only_a_current_ready_is_healthy(self) -> None:

@@ -65,10 +65,11 @@ class ManifestsTest(unittest.TestCase):
         rule = r'^( +)  - \{rule: "size\(dyn\(self\)\) == (\d)(.*?)",.*\n(?:\1.*\n)*?\1properties:\n((?:\1 .*\n)+)'
         found = [each for path in ROOT.glob("charts/dynamo-operator/crd/dynamo*.yaml")
                  for each in re.findall(f"(?={rule})", path.read_text(), re.M)]
-        self.assertEqual(len(found), 19)
+        self.assertEqual(len(found), 35)
         for indent, required, counted, properties in found:
             fields = re.findall(rf"^{indent}  (\w+):", properties, re.M)
-            self.assertEqual(re.findall(r"has\(self\.(\w+)\)", counted), fields[int(required):])
+            # CEL writes a reserved word as __namespace__.
+            self.assertEqual(re.findall(r"has\(self\._*(\w+?)_*\)", counted), fields[int(required):])
 
     def test_the_definition_takes_no_longer_name_of_a_type_than_the_nodes(self) -> None:
         most = re.findall(r"kTypeNameBytesMax = (\d+);", text("node", "core", "topology", "type_change.cc"))[0]
