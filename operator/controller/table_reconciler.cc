@@ -26,7 +26,7 @@ Result<Object> RunOnNode(admin::Client* node, const std::string& operation, cons
 // The member `path` of the answer. kUnavailable: the answer lacks it.
 Result<Object> DescribeOnNode(admin::Client* node, const std::string& operation, const std::string& table,
                               const char* path) {
-  const Result<Object> answer = RunOnNode(node, operation, {{"TableName", table}});
+  Result<Object> answer = RunOnNode(node, operation, {{"TableName", table}});
   if (!answer) return answer;
   const kube::json::value* const member = kube::Find(*answer, path);
   if (member != nullptr && member->is_object() && !member->get_object().empty()) return member->get_object();
