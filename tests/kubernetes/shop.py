@@ -17,8 +17,11 @@ ID, ARTICLE = {"attributeName": "id", "attributeType": "S"}, {"attributeName": "
 KEYS = {"attributeDefinitions": [ID], "keySchema": [{"attributeName": "id", "keyType": "HASH"}]}
 INDEX = {"indexName": "by-article", "keySchema": [{"attributeName": "article", "keyType": "HASH"}], "projection": {"projectionType": "ALL"}}
 # Each hundredth write logs in anew. The program stops once the file /tmp/stop is there, and ends at its first failure.
+# It connects to the pod whose address it gets, since the DNS and the Services depend on the API server.
 LOAD = """
-import boto3, botocore.config, itertools, os, time
+import boto3, botocore.config, itertools, os, socket, sys, time
+resolve = socket.getaddrinfo
+socket.getaddrinfo = lambda _, *others: resolve(sys.argv[1], *others)
 once = botocore.config.Config(retries={"total_max_attempts": 1})
 for number in itertools.count():
     if number % 100 == 0:
@@ -57,7 +60,8 @@ def in_shop(kube: Kubernetes, program: str) -> str:
 
 def start_load(kube: Kubernetes) -> None:
     """The load outlives its kubectl, and so the API server."""
-    shop_of(kube).exec("deployment/shop", "sh", "-c", 'rm -f /tmp/stop; (python3 -c "$0"; echo "exit $?") >/tmp/load 2>&1 &', LOAD)
+    address = store_of(kube).get("pods", "demo-a-0")["status"]["podIP"]
+    shop_of(kube).exec("deployment/shop", "sh", "-c", 'rm -f /tmp/stop; (python3 -c "$0" "$1"; echo "exit $?") >/tmp/load 2>&1 &', LOAD, address)
     wait_for("the load to write", 60, lambda: len(shop_of(kube).exec("deployment/shop", "cat", "/tmp/load").split()) > 200)
 
 
