@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "common/base/environment.h"
 #include "common/kube/kube_config.h"
 #include "node/api/admin/admin_gate.h"
 #include "node/api/dynamodb/recovery/export_orders.h"
@@ -58,7 +59,7 @@ ApiServers::ApiServers(ShardIndex shard, Executor executor, ApiEnv env, Connecti
       admin.history,
       admin.cores,
       apis_.env.auth,
-      /*in_pod=*/std::getenv("KUBERNETES_SERVICE_HOST") != nullptr,
+      /*in_pod=*/EnvironmentVariable("KUBERNETES_SERVICE_HOST").has_value(),
       pod ? pod->default_namespace : "",
       std::bind_front(&DynamodbApi::Describe, &apis_.dynamodb),
       std::bind_front(&DynamodbApi::AnswerConsole, &apis_.dynamodb),

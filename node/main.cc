@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/environment.h"
 #include "common/base/net.h"
 #include "common/base/small_file.h"
 #include "common/base/stop_signals.h"
@@ -31,11 +32,6 @@ using namespace dynamo;
 
 constexpr int kExitRefused = 2;          // The node could not start; nothing was changed.
 constexpr int kRestartSignal = SIGUSR1;  // From a shard to the main thread.
-
-std::optional<std::string> Environment(const std::string& name) {
-  const char* value = std::getenv(name.c_str());
-  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
-}
 
 std::vector<std::string> VariableNames() {
   std::vector<std::string> names;
@@ -58,7 +54,7 @@ int Refuse(const Error& error) {
 
 // Returns when a signal has stopped the node.
 Status RunNode(const NodeConfig& config, const Logger& log, const sigset_t& stop, const sigset_t& awaited) {
-  const std::string service_manager = Environment("NOTIFY_SOCKET").value_or("");
+  const std::string service_manager = EnvironmentVariable("NOTIFY_SOCKET").value_or("");
   for (;;) {
     const auto node = Node::Start(config, log, [] { kill(getpid(), kRestartSignal); });
     if (!node) return Fail(node.error());
@@ -114,7 +110,7 @@ int main(int argc, char** argv) {
   sigaddset(&awaited, kRestartSignal);
   pthread_sigmask(SIG_BLOCK, &awaited, nullptr);
   auto loaded = LoadConfig({{argv + 1, argv + argc},
-                            Environment,
+                            EnvironmentVariable,
                             [](const std::string& path) { return ReadSmallFile(path); },
                             Exists,
                             VariableNames()});

@@ -6,17 +6,10 @@
 #include <thread>
 #include <utility>
 
+#include "common/base/environment.h"
 #include "node/resources/descriptors.h"
 
 namespace dynamo {
-namespace {
-
-std::optional<std::string> EnvironmentVariable(const std::string& name) {
-  const char* value = std::getenv(name.c_str());
-  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
-}
-
-}  // namespace
 
 // The transport flushes before the storage commits, so that replicas receive a write while this
 // node commits its own. Messages that the commit causes are sent in the next round of the loop,

@@ -10,16 +10,14 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/environment.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
 
 namespace dynamo::kube {
 namespace {
 
-std::string Variable(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
+std::string Variable(const char* name) { return EnvironmentVariable(name).value_or(""); }
 
 // Kubeconfigs of large organisations list hundreds of clusters.
 constexpr size_t kKubeConfigBytesMax = size_t{16} << 20;

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "common/aws/aws_account.h"
 #include "common/kube/live_reader.h"
 #include "operator/cluster/objects/objects.h"
 #include "operator/cluster/spec/job.h"
@@ -29,7 +30,7 @@ Object AddressOf(const Object& user, const Object& binding) {
               {"AWS_ENDPOINT_URL_STS", url},
               {"AWS_REGION", Held(binding, "AWS_REGION")},
               {"AWS_DEFAULT_REGION", Held(binding, "AWS_REGION")},
-              {"AWS_ROLE_ARN", "arn:aws:iam::000000000000:role/" + kube::NameOf(user)},
+              {"AWS_ROLE_ARN", fmt::format("arn:aws:iam::{}:role/{}", kAwsAccount, kube::NameOf(user))},
               {"AWS_WEB_IDENTITY_TOKEN_FILE", fmt::format("{}/token", kMountOfLogin)},
               {"ca.crt", Held(binding, "ca.crt")}};
   // Without an authority of its own, the cluster has a certificate that the system trusts.

@@ -11,6 +11,7 @@
 
 #include "common/admin/client.h"
 #include "common/admin/ranges.h"
+#include "common/base/environment.h"
 #include "tools/dynamoctl/commands.h"
 
 namespace dynamo::ctl {
@@ -54,7 +55,7 @@ Status Declare(const Settings& settings, const LossArguments& arguments) {
 CLI::App* AddLoss(CLI::App& cluster, const char* type, const char* help, const Settings* settings, Chosen* chosen,
                   const std::shared_ptr<LossArguments>& arguments) {
   arguments->type = type;
-  if (const char* user = std::getenv("USER")) arguments->operation.by = user;
+  if (const auto user = EnvironmentVariable("USER")) arguments->operation.by = *user;
   CLI::App* command = cluster.add_subcommand(type, help);
   command
       ->add_option("--cluster", arguments->operation.cluster_id,

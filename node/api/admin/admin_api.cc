@@ -108,8 +108,6 @@ Status CheckNamedJobRuns(const BackupHandler& backups, const std::string& body) 
               fmt::format("operation {} is not running here, so nothing was cancelled", wanted->operation_id));
 }
 
-std::string_view PathIn(std::string_view target) { return target.substr(0, target.find('?')); }
-
 bool IsCostlyOpenPage(std::string_view target) {
   const std::string_view path = PathIn(target);
   return path == "/metrics" || IsConsolePath(path);

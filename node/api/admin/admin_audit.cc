@@ -40,23 +40,18 @@ std::string FieldsOfParameters(const boost::json::object& body) {
   return fields;
 }
 
-std::string_view PathOfRequest(const HttpRequest& request) {
-  const std::string_view target = request.target();
-  return target.substr(0, target.find('?'));
-}
-
 }  // namespace
 
 bool IsAdminChange(const HttpRequest& request) {
   if (request.method() != boost::beast::http::verb::put) return false;
-  std::string_view path = PathOfRequest(request);
+  std::string_view path = PathIn(request.target());
   constexpr std::string_view kOfMember = "/nodes/";
   if (path.starts_with(kOfMember)) path.remove_prefix(std::min(path.size(), path.find('/', kOfMember.size())));
   return path != "/plan";
 }
 
 AuditedChange AuditAdminChange(AuditTrail* trail, Requester requester, const HttpRequest& request) {
-  const std::string_view path = PathOfRequest(request);
+  const std::string_view path = PathIn(request.target());
   std::string operation(path.substr(path.rfind('/') + 1));
   std::string fields = AuditField("path", path);
   const Result<boost::json::value> body = ParseJson(request.body());

@@ -20,8 +20,7 @@ bool NeedsNoCredentials(const HttpRequest& head) {
   // A body takes memory that the clients' requests need.
   const std::string_view length = head[boost::beast::http::field::content_length];
   if (head.chunked() || (!length.empty() && length != "0")) return false;
-  const std::string_view target = head.target();
-  const std::string_view path = target.substr(0, target.find('?'));
+  const std::string_view path = PathIn(head.target());
   return path == "/healthz" || path == "/readyz" || path == "/metrics" || IsConsolePath(path);
 }
 

@@ -31,8 +31,7 @@ bool IsConsolePath(std::string_view path) {
 }
 
 HttpResponse AnswerConsole(const HttpRequest& request) {
-  std::string_view path = request.target();
-  path = path.substr(0, path.find('?'));
+  std::string_view path = PathIn(request.target());
   path.remove_prefix(kConsole.size());
   if (path == "/") {  // There, the page would look for its files one directory too low.
     HttpResponse response = TextResponse(HttpStatus::permanent_redirect, "the console is at /console");

@@ -115,7 +115,6 @@ class AuditedChange {
   // `trail`: nullptr if the audit is off. It and the texts of `requester` outlive this.
   AuditedChange(AuditTrail* trail, Requester requester, std::string operation, std::string fields);
 
-  uint64_t request_id() const { return requester_.request_id; }
   void End(std::string_view outcome) const;
 
  private:

@@ -1,5 +1,6 @@
 #include "node/api/dynamodb/request.h"
 
+#include "common/aws/aws_account.h"
 #include "node/api/auth/client_auth.h"
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/item_json.h"
@@ -11,7 +12,7 @@ std::string Request::OwnRegion() const {
 }
 
 std::string Request::ArnOf(std::string_view table) const {
-  return fmt::format("arn:aws:dynamodb:{}:{}:table/{}", OwnRegion(), kAccount, table);
+  return fmt::format("arn:aws:dynamodb:{}:{}:table/{}", OwnRegion(), kAwsAccount, table);
 }
 
 bool Request::MaySee(std::string_view table) const {

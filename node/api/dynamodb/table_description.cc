@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/aws/aws_account.h"
 #include "node/api/dynamodb/table_settings.h"
 
 namespace dynamo::dynamodb {
@@ -63,7 +64,7 @@ json::object ReplicaJson(const table::ListedReplica& replica, const table::Defin
   json::object out{
       {"RegionName", replica.site},
       {"ReplicaStatus", kStatuses[static_cast<size_t>(replica.phase)]},
-      {"ReplicaArn", fmt::format("arn:aws:dynamodb:{}:{}:table/{}", replica.site, kAccount, definition.name)}};
+      {"ReplicaArn", fmt::format("arn:aws:dynamodb:{}:{}:table/{}", replica.site, kAwsAccount, definition.name)}};
   if (replica.phase == table::ReplicaPhase::kStale)
     out["ReplicaStatusDescription"] = "The replica is stale, because it has lost changes. Delete it, and add it again.";
   return out;
@@ -113,7 +114,7 @@ table::State StatusOf(const table::Definition& definition) {
 
 std::string ArnOfKey(std::string_view region, std::string_view key) {
   if (key.starts_with("arn:")) return std::string(key);
-  return fmt::format("arn:aws:kms:{}:{}:{}{}", region, kAccount, key.starts_with("alias/") ? "" : "key/", key);
+  return fmt::format("arn:aws:kms:{}:{}:{}{}", region, kAwsAccount, key.starts_with("alias/") ? "" : "key/", key);
 }
 
 std::string UuidOf(uint64_t id) {

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/base/result.h"
@@ -25,6 +26,9 @@ using HttpStatus = boost::beast::http::status;
 
 // HTTP/1.1 in Beast's notation.
 inline constexpr unsigned kHttp11 = 11;
+
+// The target of a request without its query.
+inline std::string_view PathIn(std::string_view target) { return target.substr(0, target.find('?')); }
 
 // A part of a body that is sent while the rest is being made.
 struct BodyPart {

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "common/base/environment.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
 #include "common/base/url_prefix.h"
@@ -130,8 +131,7 @@ Result<AwsCredentials::Environment> EnvironmentFor(const admin::Credentials& wit
   }
   return [given](const std::string& name) -> std::optional<std::string> {
     if (given.contains(name)) return given.at(name);
-    const char* const value = std::getenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): no thread sets one.
-    return value != nullptr ? std::optional<std::string>(value) : std::nullopt;
+    return EnvironmentVariable(name);
   };
 }
 

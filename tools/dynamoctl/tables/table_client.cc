@@ -8,6 +8,7 @@
 #include <deque>
 #include <future>
 
+#include "common/base/environment.h"
 #include "common/base/small_file.h"
 #include "common/base/text.h"
 #include "node/core/table/definition.h"
@@ -29,9 +30,9 @@ struct Refusal {
 };
 
 std::optional<std::string> VariableIfSet(const std::string& name) {
-  const char* const value = std::getenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): no thread sets one.
-  if (value == nullptr || Trimmed(value).empty()) return std::nullopt;
-  return std::string(Trimmed(value));
+  const std::string value(Trimmed(EnvironmentVariable(name).value_or("")));
+  if (value.empty()) return std::nullopt;
+  return value;
 }
 
 std::string Variable(const char* name, const std::string& otherwise) { return VariableIfSet(name).value_or(otherwise); }

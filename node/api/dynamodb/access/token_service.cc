@@ -6,6 +6,7 @@
 #include <boost/algorithm/string/replace.hpp>
 #include <utility>
 
+#include "common/aws/aws_account.h"
 #include "common/base/text.h"
 #include "node/api/auth/client_auth.h"
 #include "node/api/dynamodb/access/sessions.h"
@@ -33,11 +34,11 @@ std::string StsAnswer(std::string_view action, std::string_view elements) {
 // The service account stands in the place of the session's name.
 std::string ArnOfSession(std::string_view user, std::string service_account) {
   std::ranges::replace(service_account, '/', '.');
-  return fmt::format("arn:aws:sts::{}:assumed-role/{}/{}", kAccount, user, service_account);
+  return fmt::format("arn:aws:sts::{}:assumed-role/{}/{}", kAwsAccount, user, service_account);
 }
 
 Result<std::string> UserOfRole(std::string_view arn) {
-  const std::string prefix = fmt::format("arn:aws:iam::{}:role/", kAccount);
+  const std::string prefix = fmt::format("arn:aws:iam::{}:role/", kAwsAccount);
   if (!arn.starts_with(prefix)) return Refuse("ValidationError", fmt::format("RoleArn must be {}USER", prefix));
   return std::string(arn.substr(prefix.size()));
 }
@@ -156,12 +157,12 @@ Result<std::string> GetCallerIdentity(const StsForm& form, const Caller& caller)
         "A request of DynamoDB needs the header X-Amz-Target; of STS, the store has only GetCallerIdentity and "
         "AssumeRoleWithWebIdentity");
   }
-  std::string arn = fmt::format("arn:aws:iam::{}:root", kAccount);
-  if (caller.user != nullptr) arn = fmt::format("arn:aws:iam::{}:user/{}", kAccount, caller.user->name);
+  std::string arn = fmt::format("arn:aws:iam::{}:root", kAwsAccount);
+  if (caller.user != nullptr) arn = fmt::format("arn:aws:iam::{}:user/{}", kAwsAccount, caller.user->name);
   if (caller.session != nullptr) arn = ArnOfSession(caller.session->user, caller.session->service_account);
-  const std::string_view id = caller.user != nullptr ? std::string_view(caller.user->name) : kAccount;
+  const std::string_view id = caller.user != nullptr ? std::string_view(caller.user->name) : kAwsAccount;
   return StsAnswer("GetCallerIdentity",
-                   XmlElement("Arn", arn) + XmlElement("UserId", id) + XmlElement("Account", kAccount));
+                   XmlElement("Arn", arn) + XmlElement("UserId", id) + XmlElement("Account", kAwsAccount));
 }
 
 std::string ErrorXml(const Error& error) {

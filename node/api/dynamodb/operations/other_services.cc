@@ -1,5 +1,6 @@
 #include "node/api/dynamodb/operations/other_services.h"
 
+#include "common/aws/aws_account.h"
 #include "node/api/dynamodb/errors.h"
 #include "node/api/dynamodb/table_description.h"
 #include "node/api/dynamodb/table_settings.h"
@@ -22,7 +23,7 @@ Async<Answer> DescribeKey(Request* request) {
                      fmt::format("The store is no KMS, and knows only {}", kDefaultKey));
   co_return Wrapped("KeyMetadata", json::object{{"KeyId", kDefaultKey},
                                                 {"Arn", arn},
-                                                {"AWSAccountId", kAccount},
+                                                {"AWSAccountId", kAwsAccount},
                                                 {"KeyManager", "AWS"},
                                                 {"KeyState", "Enabled"},
                                                 {"Enabled", true}});

@@ -11,8 +11,6 @@
 
 namespace dynamo::dynamodb {
 
-inline constexpr std::string_view kAccount = "000000000000";
-
 // Of "arn:aws:dynamodb:REGION:ACCOUNT:table/NAME". Empty for any other text.
 std::string_view RegionOfArn(std::string_view name_or_arn);
 
