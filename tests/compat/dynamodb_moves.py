@@ -7,6 +7,7 @@ usage: tests/compat/dynamodb_moves.py BINARIES [TEST...]
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import pathlib
 import sys
@@ -229,6 +230,16 @@ class Moves(unittest.TestCase):
         self.assertIn("2 more than the source", repeated.errors())
         self.assertEqual(self.ctl(*compare, "--repair").wait(), 0)
         self.assertEqual(self.items(self.store), self.items(self.source))
+
+    def test_compare_cannot_judge_a_key_that_keeps_changing(self) -> None:
+        self.create(view="", items=3)
+        self.assertEqual(self.ctl("import", self.url).wait(), 0)
+        self.source.call("PutItem", TableName=self.table, Item=item_of(1, "other"))
+        compare = self.ctl("compare", self.url, "--settle-seconds", "1")
+        for version in itertools.takewhile(lambda _: compare.process.poll() is None, itertools.count()):
+            self.source.call("PutItem", TableName=self.table, Item=item_of(1, str(version)))
+        self.assertEqual(compare.differences(), [("changing", key_of(1))])
+        self.assertEqual(compare.wait(), 3)
 
     def test_compare_knows_indexes_and_expiry(self) -> None:
         self.create(view="", items=0)
