@@ -99,15 +99,21 @@ TEST(Stubs, WaitUntilAllMembersHaveRunThisReleaseForSomeTime) {
   for (int order = 0; order < kOrders; ++order) EXPECT_TRUE(HasStub(cluster, 0, order)) << order;
 }
 
+// Returns the owner of that order, which has built a new key index by then.
+size_t RestartWithARottenOrder(OrdersCluster& cluster) {
+  WriteOrders(cluster);
+  const size_t owner = cluster.WalkOf(cluster.KeyOf(cluster.Order(0)))[0];
+  RotOrder(cluster, owner, 0);
+  Restart(cluster, owner);
+  cluster.RunFor(2min);
+  return owner;
+}
+
 TEST(Stubs, OutliveANewKeyIndex) {
   TablesHoldOnlyWithout(
       "new-index-deletes-copies",
       [](OrdersCluster& cluster) {
-        WriteOrders(cluster);
-        const size_t owner = cluster.WalkOf(cluster.KeyOf(cluster.Order(0)))[0];
-        RotOrder(cluster, owner, 0);
-        Restart(cluster, owner);
-        cluster.RunFor(2min);
+        const size_t owner = RestartWithARottenOrder(cluster);
         return OrdersAt(cluster, owner) == kOrders - 1 && WrongNames(cluster.node(owner).disk()).empty();
       },
       /*n_val=*/1);
@@ -117,11 +123,7 @@ TEST(Stubs, CopyWithoutItsStubGoesWithTheNewKeyIndex) {
   TablesHoldOnlyWithout(
       "copy-outlives-its-stub",
       [](OrdersCluster& cluster) {
-        WriteOrders(cluster);
-        const size_t owner = cluster.WalkOf(cluster.KeyOf(cluster.Order(0)))[0];
-        RotOrder(cluster, owner, 0);
-        Restart(cluster, owner);
-        cluster.RunFor(2min);
+        const size_t owner = RestartWithARottenOrder(cluster);
         return WrongNames(cluster.node(owner).disk()).empty();
       },
       /*n_val=*/1);
