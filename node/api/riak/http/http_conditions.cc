@@ -1,6 +1,9 @@
 #include "node/api/riak/http/http_conditions.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <ranges>
 
 #include "node/api/riak/http/http_content.h"
 #include "node/env/handler/entity_tag.h"
@@ -17,6 +20,28 @@ bool Names(std::string_view tags, std::string_view tag) { return tags == "*" || 
 // HTTP dates have a precision of one second.
 bool IsLater(WallMicros a, WallMicros b) { return a / 1'000'000 > b / 1'000'000; }
 
+// Several lines of a header are one list.
+Result<std::string> TagsIn(const HttpRequest& request, std::string_view header) {
+  std::string tags;
+  const auto [first, last] = request.equal_range(header);
+  for (const auto& line : std::ranges::subrange(first, last)) {
+    if (line.value() == "*") return "*";
+    // No key has this tag, and the client has meant the wildcard.
+    if (line.value() == R"("*")") return Fail(Errc::kInvalidArgument, fmt::format("send {}: * without quotes", header));
+    if (!tags.empty()) tags += ", ";
+    tags += line.value();
+  }
+  return tags;
+}
+
+// As from a client that has put a variable without a value into the header.
+bool IsBlank(std::string_view tags) { return tags.find_first_not_of("\", \t") == tags.npos; }
+
+tl::unexpected<Error> BlankHeader(std::string_view header) {
+  return Fail(Errc::kInvalidArgument,
+              fmt::format("{} is empty; for a key that has no value, send If-None-Match: *", header));
+}
+
 }  // namespace
 
 std::optional<Validators> ValidatorsOf(const Object& object, std::optional<std::string_view> vtag) {
@@ -32,16 +57,16 @@ std::optional<Validators> ValidatorsOf(const Object& object, std::optional<std::
 }
 
 Result<HttpConditions> ConditionsFrom(const HttpRequest& request) {
-  for (const std::string name : {"If-Match", "X-Riak-If-Not-Modified"}) {
-    if (request.count(name) > 0 && request[name].empty())
-      return Fail(Errc::kInvalidArgument, name + " is empty; for a key that has no value, send If-None-Match: *");
-  }
-  // No key has this tag, so the write would replace any value.
-  if (request[beast_http::field::if_none_match] == R"("*")")
-    return Fail(Errc::kInvalidArgument, "send If-None-Match: * without quotes");
+  constexpr std::string_view kIfMatch = "If-Match", kIfNotModified = "X-Riak-If-Not-Modified";
+  Result<std::string> match = TagsIn(request, kIfMatch);
+  if (!match) return Fail(std::move(match.error()));
+  if (request.count(kIfMatch) > 0 && IsBlank(*match)) return BlankHeader(kIfMatch);
+  if (request.count(kIfNotModified) > 0 && IsBlank(request[kIfNotModified])) return BlankHeader(kIfNotModified);
+  Result<std::string> none_match = TagsIn(request, "If-None-Match");
+  if (!none_match) return Fail(std::move(none_match.error()));
   HttpConditions out;
-  out.match = request[beast_http::field::if_match];
-  out.none_match = request[beast_http::field::if_none_match];
+  out.match = *std::move(match);
+  out.none_match = *std::move(none_match);
   const std::string_view unmodified = request[beast_http::field::if_unmodified_since];
   out.unmodified_since = ParseHttpDate(unmodified);
   if (!unmodified.empty() && !out.unmodified_since) {

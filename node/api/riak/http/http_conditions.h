@@ -29,7 +29,7 @@ struct HttpConditions {
   bool any() const { return !match.empty() || !none_match.empty() || unmodified_since || modified_since; }
 };
 
-// kInvalidArgument: If-Unmodified-Since is not a date. Ignoring it could overwrite a newer version.
+// kInvalidArgument: a condition is empty or malformed. Ignoring it could overwrite a newer version.
 Result<HttpConditions> ConditionsFrom(const HttpRequest& request);
 
 enum class Precondition : uint8_t {

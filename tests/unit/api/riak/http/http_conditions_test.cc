@@ -40,6 +40,23 @@ TEST_F(HttpApiTest, FailedConditionsReturn412Or409) {
   EXPECT_EQ(handler_.puts.back().condition.value, "old");
 }
 
+TEST_F(HttpApiTest, AMalformedConditionNeverMakesAWriteUnconditional) {
+  for (const char* tags : {R"("")", R"(")", R"("", "")", R"("*")"}) {
+    EXPECT_EQ(Put("/buckets/b/keys/k", {{"If-Match", tags}}).result_int(), 400u) << tags;
+  }
+  for (const char* context : {R"("")", "=", "===="}) {
+    EXPECT_EQ(Put("/buckets/b/keys/k", {{"X-Riak-If-Not-Modified", context}}).result_int(), 400u) << context;
+  }
+  EXPECT_TRUE(handler_.puts.empty());
+}
+
+TEST_F(HttpApiTest, SeveralLinesOfAConditionAreOneList) {
+  HandlerHas({MakeSibling(1, "v")});
+  const std::string tag = '"' + EntityTagOf(MakeSibling(1, "")) + '"';
+  EXPECT_EQ(Put("/buckets/b/keys/k", {{"If-None-Match", R"("other")"}, {"If-None-Match", tag}}).result_int(), 412u);
+  EXPECT_EQ(Ask(verb::get, "/buckets/b/keys/k", {{"If-Match", R"("other")"}, {"If-Match", tag}}).result_int(), 200u);
+}
+
 TEST_F(HttpApiTest, EachSiblingHasItsOwnTagAndDate) {
   HandlerHas({MakeSibling(1, "pear"), MakeSibling(2'000'000, "apple")});
   const HttpResponse both = Ask(verb::get, "/buckets/b/keys/k", {{"Accept", "multipart/mixed"}});
