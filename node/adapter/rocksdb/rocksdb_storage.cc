@@ -676,8 +676,9 @@ bool RocksdbStorage::WriteOperations(rocksdb::Status* status) {
   *status = store_->db().Write(options, &operations_);
   if (!status->IsIncomplete()) return true;
   if (!store_->HoldsWriters()) {
-    // Writes were unblocked in the meantime.
-    *status = store_->db().Write(rocksdb::WriteOptions(), &operations_);
+    // Writes are only delayed, or were unblocked in the meantime.
+    options.no_slowdown = false;
+    *status = store_->db().Write(options, &operations_);
     return true;
   }
   waits_ = true;
