@@ -62,8 +62,7 @@ std::vector<Setting> NetworkSettings() {
              "Host name or IP address at which other nodes reach this node; default: the listen address"),
       Common("http-port", DYNAMO_FIELD(http_port), "Port of the HTTP API for clients; 0: any free port"),
       Common("pb-port", DYNAMO_FIELD(pb_port), "Port of the Protocol Buffers API for clients; 0: any free port"),
-      Common("redis-port", DYNAMO_FIELD(redis_port),
-             "Port for Redis clients, usually 6379; 0: disabled. Requires the bucket type redis"),
+      Common("redis-port", DYNAMO_FIELD(redis_port), "Port for Redis clients, usually 6379; 0: disabled"),
       Common("redis-cluster", DYNAMO_FIELD(redis_cluster),
              "Answer the CLUSTER commands on redis-port, so that Redis Cluster clients send each key to its first "
              "owner: true or false"),

@@ -3,7 +3,7 @@
 //   folder                        a BackupFolder: whose backups these are
 //   running/ID                    a BackupRunning, while the backup ID is written
 //   packs/ID/PARTITION-N-X-1      BackupRecords, one block after another; X is random, drawn for each attempt
-//   packs/ID/changes-X-1          the same, with changes of tables
+//   packs/ID/changes-X-Y-1        the same, with changes of tables
 //   indexes/ID/PARTITION-N-X      a BackupIndex
 //   manifests/ID                  a BackupManifest
 //

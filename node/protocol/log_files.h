@@ -2,7 +2,7 @@
 // what retention keeps. docs/dev/recovery.md has the rules. URL/log is a backup folder, which has the bases
 // and
 //
-//   changes/F/ROUND-X-1    BackupRecords with changes, one block after another; X is random
+//   changes/F/ROUND-X-Y-1  BackupRecords with changes, one block after another; X and Y are random
 //   rounds/F/ROUND-X       a LogRound; F is the same for kRoundsPerFolder rounds, because a listing has no pages
 //   pins/ID                a LogPin
 #pragma once

@@ -90,9 +90,10 @@ Async<> ConvertToStubs(LocalShard* shard) {
     co_await AwaitFinalUpgrade(shard);
     while (!co_await shard->key_index.BeginStubs()) co_await shard->env.Sleep(kConvertAgainAfter);
   }
-  Gauge& unconverted = shard->env.metrics->gauge(
-      "dynamo_storage_partitions_to_convert", "Partitions that may still have two copies of items from release 0.3.0",
-      {{"shard", std::to_string(shard->env.link->self())}});
+  Gauge& unconverted =
+      shard->env.metrics->gauge("dynamo_storage_partitions_to_convert",
+                                "Partitions that may still have two copies of items, as format 1 stores them",
+                                {{"shard", std::to_string(shard->env.link->self())}});
   std::vector<PartitionId> left;
   for (PartitionId partition = 0; partition < shard->topology().partitions; ++partition) {
     if (shard->ShardOf(partition) == shard->env.link->self()) left.push_back(partition);
