@@ -592,6 +592,7 @@ size_t RocksdbStorage::HeldBytesMax(size_t write_bytes) const {
   return write_bytes > kSmallReadBytes ? bytes_max : std::max(bytes_max, queued_with_large_write_) + bytes_max / 8;
 }
 
+// The reserve is the space that a full disk keeps for deletions.
 ReserveLevel RocksdbStorage::reserve_level() const {
   if (!disk_full()) return ReserveLevel::kAmple;
   return store_->health().out_of_space() ? ReserveLevel::kUsedUp : store_->syncer().reserve_level();

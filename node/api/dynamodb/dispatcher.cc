@@ -225,6 +225,7 @@ Async<Answer> Dispatcher::Run(const Operation* operation, std::string body, cons
   }
   Answer answer = co_await operation->run(&request);
   if (!answer && co_await request.MayBeOutdated(answer.error().code)) answer = co_await operation->run(&request);
+  // Only a read fails for lack of memory for its answer, so no write runs twice.
   if (!answer && co_await request.AwaitMissedMemory()) answer = co_await operation->run(&request);
   AuditEnd(change, answer);
   if (!items.lines().empty()) {

@@ -52,6 +52,7 @@ struct Listener::State : std::enable_shared_from_this<Listener::State> {
     boost::system::error_code error;
     const bool ipv6 = socket.local_endpoint(error).address().is_v6();
     const int descriptor = socket.release(error);
+    // node/node.cc hands the connection to a shard.
     if (!error) deliver(descriptor, ipv6);
   }
 

@@ -67,7 +67,7 @@ void ItemWriter::PlanRecord(std::string_view old, bool expires, ItemChange* chan
   change->relayed.push_back({.bucket = shard.bucket, .key = shard.key, .record = Encode(record)});
 }
 
-// Rule F5.
+// Rule F5. A target is *parked* if it is so late that its changes were set aside from the feed.
 bool ItemWriter::IsLate(const std::vector<IndexChange>& changes) const {
   return std::ranges::any_of(changes, [this](const IndexChange& change) {
     const ParkedTarget* const parked = fence_.Parked(PartitionIn(change.bucket, change.key));
@@ -89,8 +89,12 @@ Status ItemWriter::CheckTargetsHaveSpace(const std::vector<IndexChange>& changes
 void ItemWriter::Store(ItemChange change, Stamp stamp) {
   Apply(change.local, change.item);
   KeyName name{std::move(change.bucket), std::move(change.key)};
-  fence_.Logs() ? Log(name, change.item, stamp, std::move(change.relayed))
-                : Append(std::move(change.relayed), change.item);
+  // The log of tables, for point-in-time recovery, copies the changes from the feed.
+  if (fence_.Logs()) {
+    Log(name, change.item, stamp, std::move(change.relayed));
+  } else {
+    Append(std::move(change.relayed), change.item);
+  }
   if (change.item.empty()) return view_->PutTombstone(std::move(name));
   view_->Put(std::move(name), EncodeStoredItem(change.item, change.expiry_seconds),
              change.replicated ? change.replicated->time : view_->now());

@@ -12,11 +12,11 @@ bool MostOf(const std::vector<NodeId>& owners, const std::function<bool(NodeId)>
 
 }  // namespace
 
-bool Majorities::IsPresent(NodeId node) const { return std::ranges::find(present, node) != present.end(); }
+bool Majorities::IsPresentOwner(NodeId node) const { return std::ranges::find(present, node) != present.end(); }
 
 std::vector<NodeId> Majorities::All() const {
   std::vector<NodeId> all = present;
-  std::ranges::copy_if(future, std::back_inserter(all), [this](NodeId node) { return !IsPresent(node); });
+  std::ranges::copy_if(future, std::back_inserter(all), [this](NodeId node) { return !IsPresentOwner(node); });
   return all;
 }
 

@@ -14,7 +14,7 @@ struct Majorities {
   std::vector<NodeId> future;   // Empty unless the partition is moving.
   bool after_loss = false;      // The present owners may lack decided steps.
 
-  bool IsPresent(NodeId node) const;
+  bool IsPresentOwner(NodeId node) const;
   // The present owners, then the other future owners.
   std::vector<NodeId> All() const;
   // Whether more than half of the present owners agree, and more than half of the future owners.

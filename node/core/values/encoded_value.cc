@@ -101,7 +101,7 @@ bool IsHeadOfRecords(std::string_view stored) {
   return IsCrdt(stored) ? CrdtPartOf(stored) == CrdtPart::kHead : redis::IsHead(stored);
 }
 
-bool IsPatchableHead(std::string_view stored) { return redis::IsHead(stored); }
+bool IsHeadOfHashOrSet(std::string_view stored) { return redis::IsHead(stored); }
 
 bool BecomesPatchableHead(std::string_view whole) { return redis::HeadOf(whole).has_value(); }
 

@@ -48,7 +48,7 @@ struct ValuePresence {
 // Whether the stored value is the head of a large value of any kind.
 bool IsHeadOfRecords(std::string_view stored);
 // Whether it is the head of a large Redis hash or set. Such a head has a version vector, and patches apply to it.
-bool IsPatchableHead(std::string_view stored);
+bool IsHeadOfHashOrSet(std::string_view stored);
 // Whether a replica stores this whole state as such a head.
 bool BecomesPatchableHead(std::string_view whole);
 // Whether the state has several siblings, of which one is large. It is stored whole until a write merges them.

@@ -42,7 +42,7 @@ uint64_t LatestTimestamp(const Object& state, const CausalContext& context) {
 }
 
 Object ApplyWrite(const Object& state, CausalContext context, Write write, const ConflictRule& rule) {
-  if (rule.sets_register()) return ApplyWrite(state, context, std::move(write));
+  if (rule.overwrites_by_timestamp()) return ApplyWrite(state, context, std::move(write));
   if (rule.by_clock()) write.now_us = std::exchange(write.timestamp, 0);
   if (!rule.allow_mult) {
     context.vclock.Join(state.vclock);

@@ -30,8 +30,8 @@ struct ConflictRule {
   bool by_clock() const { return policy == ConflictPolicy::kLastWriterWins || !allow_mult; }
   // The rule for a write that follows a read.
   ConflictRule WithContext() const { return {policy, allow_mult || siblings_on_conflict, siblings_on_conflict}; }
-  // Whether a write goes to the register.
-  bool sets_register() const { return policy == ConflictPolicy::kLastWriterWins && !allow_mult; }
+  // Whether a write goes to the register, the part of an object that keeps only the last write.
+  bool overwrites_by_timestamp() const { return policy == ConflictPolicy::kLastWriterWins && !allow_mult; }
   friend bool operator==(const ConflictRule&, const ConflictRule&) = default;
 };
 

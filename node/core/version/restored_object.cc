@@ -58,7 +58,7 @@ RestoredObject RestoreObject(Object there, Object backed_up, const ConflictRule&
   if (is_younger) return {RestoreOutcome::kYounger, {}};
 
   uint64_t timestamp = 0;
-  if (rule.sets_register() && values.size() == 1) {
+  if (rule.overwrites_by_timestamp() && values.size() == 1) {
     // The lowest that wins, so that a client's write that is under way is later.
     timestamp = std::max(std::min(LatestTimestamp(wanted, {}), terms.timestamp), latest_there + 1);
   }

@@ -67,7 +67,7 @@ Acceptor::Acceptor(GroupContext* group, const StoredVotes& stored)
       promise_(stored.promise),
       slot_(stored.slot) {
   group->OnTerm(promise_);
-  if (slot_.head.number > 0) group->OnGap();
+  if (slot_.head.number > 0) group->OnMissedSteps();
 }
 
 peer::GroupAnswer Acceptor::OtherTopology() const {
@@ -191,7 +191,7 @@ void Acceptor::OnStored(const Proposal& proposal) {
   const Step& step = proposal.step;
   // Rules 1 and 2: the step is of the promised term, and the slot never goes back.
   DYNAMO_CHECK(promise_ == proposal.term && IsEarlier(slot_, proposal.slot()));
-  if (step.head.number > slot_.head.number + 1) group_->OnGap();
+  if (step.head.number > slot_.head.number + 1) group_->OnMissedSteps();
   OnMerged();
   merged_ = false;
   slot_ = proposal.slot();

@@ -35,16 +35,16 @@ Async<bool> CatchUps::Run(GroupContext* group) {
   const Result<KeyLocks::Guard> turn = co_await turns_.Lock();
   const TopologyVersion version = group->shard->topology().version;
   const Majorities majorities = group->majorities().OfStores();
-  if (!turn || !majorities.IsPresent(group->shard->self)) co_return false;
+  if (!turn || !majorities.IsPresentOwner(group->shard->self)) co_return false;
   const TimePoint began = group->shard->Now();
-  const uint64_t gaps = group->gaps();
+  const uint64_t misses = group->misses();
   std::set<NodeId> compared;
   for (const NodeId owner : majorities.present) {
     if (version == group->shard->topology().version && co_await FetchAllOf(group, owner)) compared.insert(owner);
   }
   if (version != group->shard->topology().version) co_return false;
   if (!majorities.AreReached([&compared](NodeId owner) { return compared.contains(owner); })) co_return false;
-  group->OnCaughtUp(gaps, group->shard->Now() - began);
+  group->OnCaughtUp(misses, group->shard->Now() - began);
   co_return true;
 }
 

@@ -31,6 +31,7 @@ void Group::OnRequest(NodeId from, peer::GroupRequest request, OnAnswer answer) 
   if (!request.has_call()) return shard_->env.scope->Spawn(AnswerWhenDone(std::move(answer), Vote(std::move(request))));
   peer::GroupCall& call = *request.mutable_call();
   if (call.mode() == peer::GroupCall::CHANGE) {
+    // The node that has sent or forwarded the call numbers all its calls to this group.
     const ChangeNumber hop{call.hop_boot(), call.hop_count()};
     if (hop <= last_calls_[from]) return answer(Fail(Errc::kTimeout, "the request has arrived twice, or out of order"));
     last_calls_[from] = hop;
@@ -82,19 +83,19 @@ Async<Result<std::unique_ptr<StorageScanner>>> Group::OpenSnapshot() {
 Async<Status> Group::AwaitMerge() {
   constexpr Duration kNoticeWithin = 5 * StepBatcher::kNoticeDelay;
   const TimePoint deadline = shard_->Now() + shard_->config->request_timeout;
-  if (!context.majorities().IsPresent(shard_->self) || !sender.ReachesMajority()) co_return Status{};
+  if (!context.majorities().IsPresentOwner(shard_->self) || !sender.ReachesMajority()) co_return Status{};
   if (co_await acceptor.AwaitMerge(shard_->Now() + kNoticeWithin)) co_return Status{};
   // The leader has failed, or its notice is lost. An empty change settles the step.
   if (const Reply settled = co_await sender.Run({}, deadline); !settled) co_return Fail(settled.error());
   if (co_await acceptor.AwaitMerge(shard_->ReplicaDeadline())) co_return Status{};
   // A former owner gets no more steps, and no longer answers for the partition.
-  if (!context.majorities().IsPresent(shard_->self)) co_return Status{};
+  if (!context.majorities().IsPresentOwner(shard_->self)) co_return Status{};
   co_return Fail(Errc::kUnavailable, "the last writes of a consistent partition have not arrived");
 }
 
 void Group::OnCall(WaitingCall waiting) {
   peer::GroupCall& call = waiting.call;
-  if (!context.majorities().IsPresent(shard_->self))
+  if (!context.majorities().IsPresentOwner(shard_->self))
     return waiting.answer(Fail(Errc::kUnavailable, "the owners of the key are changing"));
   if (call.mode() == peer::GroupCall::STALE_READ)
     return shard_->env.scope->Spawn(
@@ -128,9 +129,9 @@ Async<Answer> Group::ReadStale(peer::GroupCall call, TimePoint deadline) {
     if (read) break;
     if (read.error().code != Errc::kOverloaded) co_return Fail(read.error());
   }
-  if (!context.majorities().IsPresent(shard_->self))
+  if (!context.majorities().IsPresentOwner(shard_->self))
     co_return Fail(Errc::kUnavailable, "the owners of the key are changing");
-  while (context.env->turn_is_used) co_await shard_->env.scope->Yield();
+  while (context.env->time_slice_is_used) co_await shard_->env.scope->Yield();
   const TimePoint began = shard_->Now();
   const StepBuilder state(std::move(loaded.objects), {.now = shard_->CorrectedWallTime()});
   peer::GroupAnswer answer =
@@ -166,7 +167,7 @@ Async<Result<Duration>> Group::RepairSlotInBackground() {
 }
 
 Async<Result<Duration>> Group::CatchUp() {
-  if (!context.behind() || !context.majorities().IsPresent(shard_->self) || !sender.ReachesMajority())
+  if (!context.behind() || !context.majorities().IsPresentOwner(shard_->self) || !sender.ReachesMajority())
     co_return Job::kUntilWoken;
   // Each attempt would walk the keys that this node cannot store.
   if (shard_->HasFullDisk(shard_->self)) co_return Job::kUntilWoken;
@@ -184,7 +185,8 @@ Async<Result<Duration>> Group::GiveBack() {
 
 void Group::Review() {
   sender.Review();
-  if (acceptor.damaged() && context.majorities().IsPresent(shard_->self) && !repairing_.running()) repairing_.Wake();
+  if (acceptor.damaged() && context.majorities().IsPresentOwner(shard_->self) && !repairing_.running())
+    repairing_.Wake();
   if (context.behind() && !catching_up_.running()) catching_up_.Wake();
   const bool should_lead = context.BestOwner() == shard_->self;
   if (!leader.leads() || should_lead) give_back_at_ = TimePoint::max();

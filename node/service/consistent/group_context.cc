@@ -98,11 +98,11 @@ void GroupContext::SendCall(NodeId to, peer::GroupCall call, TimePoint deadline,
 // ---- This owner's store
 
 // A long catch-up may leave out what was missed meanwhile. But on a slow disk none is quick.
-void GroupContext::OnCaughtUp(uint64_t gaps, Duration took) {
+void GroupContext::OnCaughtUp(uint64_t misses, Duration took) {
   constexpr int kSlowCatchUpsMax = 3;
   if (took >= std::chrono::seconds(1) && ++slow_catch_ups_ < kSlowCatchUpsMax) return;
   slow_catch_ups_ = 0;
-  gaps_closed_ = gaps;
+  misses_fetched_ = misses;
 }
 
 // ---- The leader
@@ -140,7 +140,7 @@ bool GroupContext::HasResigned(NodeId owner) const {
 
 NodeId GroupContext::ActiveLeader() {
   if (!heard_from_ || shard->Now() >= loyal_until_ || HasResigned(heard_from_)) return {};
-  return shard->IsUp(heard_from_) && majorities().IsPresent(heard_from_) ? heard_from_ : NodeId{};
+  return shard->IsUp(heard_from_) && majorities().IsPresentOwner(heard_from_) ? heard_from_ : NodeId{};
 }
 
 NodeId GroupContext::BestOwner() {
@@ -154,15 +154,15 @@ NodeId GroupContext::BestOwner() {
 
 NodeId GroupContext::ExpectedLeader() {
   const NodeId last = highest_term_.node;
-  return majorities().IsPresent(last) && shard->TakesWrites(last) && !HasResigned(last) ? last : BestOwner();
+  return majorities().IsPresentOwner(last) && shard->TakesWrites(last) && !HasResigned(last) ? last : BestOwner();
 }
 
 void GroupEnv::OnCallsRan(TimePoint began) {
   constexpr Duration kLong = std::chrono::milliseconds(2);
-  if (shard->Now() - began < kLong || std::exchange(turn_is_used, true)) return;
+  if (shard->Now() - began < kLong || std::exchange(time_slice_is_used, true)) return;
   shard->env.scope->Spawn([](GroupEnv* env) -> Async<> {
     co_await env->shard->env.scope->Yield();
-    env->turn_is_used = false;
+    env->time_slice_is_used = false;
   }(this));
 }
 

@@ -81,7 +81,7 @@ struct GroupEnv {
   bool is_under_load = false;  // Lazy changes wait, since other changes will come soon.
 
   // Calls have run long in this wake-up, so those of other groups wait for the next.
-  bool turn_is_used = false;
+  bool time_slice_is_used = false;
 
   void OnCallsRan(TimePoint began);
   bool HasWaitedForTheseMembers() const {
@@ -133,12 +133,12 @@ class GroupContext {
 
   // ---- This owner's store
   // It may lack many decided steps, so this node leaves the lead to another owner.
-  bool behind() const { return gaps_ != gaps_closed_; }
+  bool behind() const { return misses_ != misses_fetched_; }
   // After a start, and when this owner passes over steps.
-  void OnGap() { gaps_ += shard->config->catches_up ? 1 : 0; }
-  uint64_t gaps() const { return gaps_; }
-  // `gaps`: as before the catch-up.
-  void OnCaughtUp(uint64_t gaps, Duration took);
+  void OnMissedSteps() { misses_ += shard->config->catches_up ? 1 : 0; }
+  uint64_t misses() const { return misses_; }
+  // `misses`: as before the catch-up.
+  void OnCaughtUp(uint64_t misses, Duration took);
 
   // ---- The leader
   const Ballot& highest_term() const { return highest_term_; }
@@ -164,7 +164,7 @@ class GroupContext {
   Majorities majorities_;
   TopologyVersion majorities_at_;
   uint64_t calls_sent_ = 0;
-  uint64_t gaps_ = 0, gaps_closed_ = 0;
+  uint64_t misses_ = 0, misses_fetched_ = 0;
   int slow_catch_ups_ = 0;
   Ballot highest_term_;
   NodeId heard_from_, resigned_, busy_;

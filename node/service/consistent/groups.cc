@@ -96,7 +96,7 @@ void Groups::OnTopology() {
   // A former owner deletes its objects (rule 6).
   for (const auto& [id, group] : groups_) {
     const bool in_office = group->leader.leads() || group->leader.busy();
-    if (in_office && !group->context.majorities().IsPresent(shard_->self)) group->leader.Resign();
+    if (in_office && !group->context.majorities().IsPresentOwner(shard_->self)) group->leader.Resign();
   }
 }
 
@@ -322,7 +322,7 @@ Async<> Groups::HandOver() {
   std::vector<Group*> owned;
   for (const std::string& type : types_) {
     for (GroupId id{type, 0}; id.partition < shard_->topology().partitions; ++id.partition) {
-      if (IsHere(id) && Of(id).context.majorities().IsPresent(shard_->self)) owned.push_back(&Of(id));
+      if (IsHere(id) && Of(id).context.majorities().IsPresentOwner(shard_->self)) owned.push_back(&Of(id));
     }
   }
   for (Group* group : owned) group->leader.Resign();

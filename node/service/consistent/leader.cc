@@ -21,7 +21,8 @@ constexpr int kFetchesMax = 16;
 constexpr Duration kTurnOfAStep = std::chrono::milliseconds(5);
 constexpr Duration kLongRun = 4 * kTurnOfAStep;
 
-// Most reads ask only a bare majority. The other owners must hear from their leader often enough to stay loyal.
+// Most reads ask only a bare majority. The other owners must hear from their leader often enough to stay
+// *loyal*: as with a lease, an owner that has just heard from its leader promises no other one.
 constexpr Duration kAllConfirmEvery = GroupContext::kLoyalFor / 3;
 
 // A call takes about as long as handling so many bytes, and so does a microsecond of its procedure.
@@ -88,7 +89,7 @@ void Leader::Enqueue(WaitingCall call) {
 
 std::optional<Reply> Leader::TryRead(const ReadAtOnce& read, EmptyNames* known_empty) {
   if (read.mode != peer::GroupCall::LEADER_READ || busy_ || !leads()) return std::nullopt;
-  if (group_->env->turn_is_used || group_->env->further_keys.contains(read.procedure)) return std::nullopt;
+  if (group_->env->time_slice_is_used || group_->env->further_keys.contains(read.procedure)) return std::nullopt;
   const TimePoint began = shard_->Now();
   const bool is_current = term_->caught_up() && began < supported_until_;
   if (!is_current || term_->ballot() < group_->highest_term() || !CheckMayLead()) return std::nullopt;
@@ -161,7 +162,7 @@ void Leader::End(const Error& why) {
 
 Status Leader::CheckMayLead() {
   const Majorities& majorities = group_->majorities();
-  if (resigning_ || group_->env->stopping || !shard_->serving || !majorities.IsPresent(shard_->self))
+  if (resigning_ || group_->env->stopping || !shard_->serving || !majorities.IsPresentOwner(shard_->self))
     return Fail(Resigned());
   if (term_ && !leads()) return Fail(Errc::kUnavailable, "another node has begun to lead the key's partition");
   // A call that is refused now is known to have no effect.
@@ -265,7 +266,7 @@ Async<Status> Leader::ServeSome() {
   const Result<size_t> count = co_await LoadCurrent(&loaded);
   if (!count) co_return Fail(count.error());
   if (*count == 0) co_return Status{};
-  while (group_->env->turn_is_used) co_await shard_->env.scope->Yield();
+  while (group_->env->time_slice_is_used) co_await shard_->env.scope->Yield();
   if (Status may = CheckMayLead(); !may) co_return may;
   const bool is_full = shard_->HasFullDisk(shard_->self);
   // Another leader would not refuse the values.

@@ -148,7 +148,8 @@ class Leader {
   size_t lazy_bytes_ = 0;          // Of their arguments.
   Job ending_laziness_{shard_->env, [this] { return EnqueueLazyLate(); }};
   std::optional<Term> term_;
-  CarriedReceipts carried_;  // By the last step of the term.
+  // The receipts that the last step of the term has repeated, so that no owner has to read and store them.
+  CarriedReceipts carried_;
   bool busy_ = false, resigning_ = false;
   Job catching_up_{shard_->env, [this] { return CatchUp(); }};
 

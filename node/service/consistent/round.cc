@@ -24,7 +24,7 @@ void Round::Begin() {
   agreed_.clear();
   refused_.clear();
   spared_.clear();
-  if (!majorities_.IsPresent(shard_->self)) return;
+  if (!majorities_.IsPresentOwner(shard_->self)) return;
   body_ = group_->Encode(&question_.request);
   std::erase_if(question_.preferred, [this](NodeId owner) { return !shard_->IsUp(owner); });
   const std::vector<NodeId> first = majorities_.FewestOf(std::exchange(question_.preferred, {}));
@@ -35,7 +35,7 @@ void Round::Begin() {
 }
 
 bool Round::IsHopeless() const {
-  if (!majorities_.IsPresent(shard_->self)) return true;
+  if (!majorities_.IsPresentOwner(shard_->self)) return true;
   const auto may_agree = [this](NodeId owner) { return shard_->IsUp(owner) && !refused_.contains(owner); };
   return !refused_.empty() && !majorities_.AreReached(may_agree);
 }

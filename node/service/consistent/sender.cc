@@ -48,8 +48,8 @@ Async<Reply> Sender::Run(peer::GroupCall call, TimePoint deadline) {
     if (!reply) reply.error().effect = Effect::kUnstated;
     co_return reply;
   }
-  // The receipt has all replies from the floor on.
-
+  // The receipt has all replies from the oldest call that this node still waits for, which the message names as
+  // `floor`.
   const size_t limit = shard_->config->requests_in_flight_max, replies = waiting_.size() + kept_.size();
   if (replies >= limit && (replies >= 2 * limit || !waiting_of_tenants_.IsModest(tenant, 1, limit))) {
     shard_->metrics->shed.Add();
@@ -174,7 +174,7 @@ bool Sender::ReachesMajority() {
 NodeId Sender::NextOwner(const std::set<NodeId>& asked) {
   const Majorities& majorities = group_->majorities();
   const auto is_left = [&](NodeId node) {
-    return majorities.IsPresent(node) && shard_->IsUp(node) && !asked.contains(node);
+    return majorities.IsPresentOwner(node) && shard_->IsUp(node) && !asked.contains(node);
   };
   if (shard_->view()->reached_by_others.contains(group_->highest_term().node) && is_left(answered_last_))
     return answered_last_;

@@ -75,7 +75,7 @@ Async<> StepBatcher::Propose() {
   for (size_t place = 0; place < batch->entries.size(); ++place) {
     Entry& entry = batch->entries[place];
     const NextStep& step = entry.step;
-    if (!step.group->majorities().IsPresent(shard_->self) ||
+    if (!step.group->majorities().IsPresentOwner(shard_->self) ||
         !step.acceptor->TryStore(step.proposal, batch->at, &staged)) {
       End(batch.get(), &entry, Outcome::kUndecided);
       continue;

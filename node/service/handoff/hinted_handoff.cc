@@ -237,7 +237,7 @@ Async<bool> HintedHandoff::DeliverReference(KeyPtr key, NodeId owner, HintRoute 
   if (!stored) co_return false;
   // If this node no longer stores the object, all its owners have it.
   if (stored->empty()) route = {};
-  const Bytes head = IsPatchableHead(*stored) ? *stored : Bytes();
+  const Bytes head = IsHeadOfHashOrSet(*stored) ? *stored : Bytes();
   for (const ReplicaTarget& target : route.to) {
     if (co_await SendReplica(shard_, key, target, head, reap_generation)) continue;
     // As in Conclude.

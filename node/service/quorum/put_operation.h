@@ -94,7 +94,7 @@ class PutOperation : public std::enable_shared_from_this<PutOperation> {
   PlanWithRole replicas_;
   std::optional<NewVersion> new_version_;
   SharedBytes message_;  // To all replicas.
-  SharedBytes delta_;    // The first message, if that is an operation or a patch.
+  SharedBytes delta_;    // The first message, if that is the operation of a CRDT or a patch.
   // How often the partition's tombstones had been removed when the message's state was read. Replicas that have removed
   // tombstones since then reject the message, which could bring a deleted value back.
   ReapGeneration reap_generation_ = 0;

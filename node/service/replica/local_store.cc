@@ -109,7 +109,7 @@ Async<Result<Bytes>> LocalStore::GetCached(KeyPtr key) {
 }
 
 Async<Result<LocalStore::StoredWhole>> LocalStore::WithRecords(KeyPtr key, Result<Bytes> stored) {
-  while (stored && IsPatchableHead(*stored)) {
+  while (stored && IsHeadOfHashOrSet(*stored)) {
     Result<Bytes> whole = co_await ReadWithRecords(shard_->env.storage, key);
     if (whole) co_return StoredWhole{std::move(*whole), /*has_records=*/true};
     // Unless the key is locked, a writer may have made it one value.
@@ -146,8 +146,8 @@ Async<Result<WriteSequence>> LocalStore::Write(KeyPtr key, WriteOps ops, std::op
   // batch, as a part of the journal's *tail*.
   Bytes notes;
   if (change) shard_->journal.Note(*key, ops, &notes);
-  // This comes last, because it may replace the object by a *stub*: its digest and size, while the key index has its
-  // bytes.
+  // This comes last, because it may replace the object by a *stub*: its digest and size. The bytes are then in the
+  // key index, the sorted list of keys that listings and queries read.
   if (change) shard_->key_index.OnWrite(*key, *change, &ops);
   shard_->journal.AddToTail(notes, &ops);
   // A write that a nearly full disk accepts does not show that there is space again.
@@ -179,7 +179,7 @@ Async<Status> LocalStore::WriteObject(KeyPtr key, ObjectHeader header, Bytes obj
 Async<Status> LocalStore::RemoveLocked(KeyPtr key, Bytes stored, Removed why) {
   cache_.Forget(key->position);
   Result<WriteOps> ops;
-  if (IsPatchableHead(stored)) {
+  if (IsHeadOfHashOrSet(stored)) {
     ops = co_await records_.Replace(key, /*records=*/{}, /*large_siblings=*/false);
   } else if (IsHeadOfRecords(stored)) {
     ops = co_await RemoveRecords(shard_->env.storage, key->position);

@@ -42,7 +42,7 @@ Async<Result<Bytes>> Replica::ReadInTurn(KeyPtr key, bool digest_only, std::func
   if (!ReadsHints(*key) || !MayBePatched(key->key)) {
     Result<Bytes> stored = co_await ReadForDigest(key);
     if (digest_only || !stored || !IsHeadOfRecords(*stored)) co_return stored;
-    if (!IsPatchableHead(*stored) || DigestStateOf(*stored).bytes <= MemoryQuota::kSmallBytes)
+    if (!IsHeadOfHashOrSet(*stored) || DigestStateOf(*stored).bytes <= MemoryQuota::kSmallBytes)
       co_return co_await Read(key);
   }
   const Result<KeyLocks::Guard> turn = co_await whole_reads_.Acquire(key->position);
@@ -167,7 +167,7 @@ Async<Status> Replica::MergeLocked(KeyPtr key, Bytes object) {
   Result<Bytes> on_disk;
   if (!known || RelationOf(known->header, *header) == Relation::kUnknown) on_disk = co_await store_->Get(key);
   // What supersedes a large value needs none of its records.
-  if (on_disk && IsPatchableHead(*on_disk)) {
+  if (on_disk && IsHeadOfHashOrSet(*on_disk)) {
     Result<ObjectHeader> of_head = DecodeValueHeader(*on_disk);
     if (of_head && RelationOf(*of_head, *header) == Relation::kNewer)
       known = SummaryOfObject(std::move(*of_head), *on_disk);
@@ -228,7 +228,7 @@ Async<Result<Replica::Patched>> Replica::MergePatch(KeyPtr key, Bytes patch, Rea
   if (!stored) co_return Fail(stored.error());
   const Result<ObjectHeader> known = siblings ? cached->header : DecodeValueHeader(*stored);
   if (!known || !Dominates(*known, header)) {
-    const bool has_base = IsPatchableHead(*stored) && DigestOf(*stored) == decoded->before;
+    const bool has_base = IsHeadOfHashOrSet(*stored) && DigestOf(*stored) == decoded->before;
     const bool has_pruned_entries =
         shard_->pruner.WithoutPrunedVclockEntries(*key, std::move(decoded->head)).vclock.size() != header.vclock.size();
     if (!has_base || has_pruned_entries) co_return Patched::kNeedsWhole;
@@ -293,7 +293,7 @@ Async<Status> Replica::RepairRecords(KeyPtr key, bool last_copy) {
 // ---- The coordinator's critical section
 
 Async<Result<Bytes>> Replica::ReadLocked(KeyPtr key, Bytes stored) {
-  if (IsPatchableHead(stored)) {
+  if (IsHeadOfHashOrSet(stored)) {
     Result<LocalStore::StoredWhole> whole = co_await store_->WithRecords(key, std::move(stored));
     if (!whole) co_return Fail(std::move(whole.error()));
     stored = std::move(whole->object);

@@ -37,7 +37,7 @@ class Replica {
   // may be large run one at a time for each key. kTimeout: the read was no longer `wanted` at its turn. kOverloaded:
   // too many reads wait.
   Async<Result<Bytes>> ReadInTurn(KeyPtr key, bool digest_only, std::function<bool()> wanted);
-  // nullopt: the key has hints, merges by content, or cannot be read.
+  // nullopt: the key has hints, is a CRDT that no version vector orders, or cannot be read.
   Async<std::optional<ObjectSummary>> ReadHeader(KeyPtr key);
   // Whether a read of the key has to join hints.
   bool ReadsHints(const PlacedKey& key) const;

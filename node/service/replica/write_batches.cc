@@ -14,7 +14,7 @@ constexpr size_t kBatchBytes = 256u << 10;
 }  // namespace
 
 bool WriteBatches::Takes(const Bytes& object, TimePoint deadline) const {
-  // Operations and patches make the owner read what they change.
+  // Patches and the operations of CRDTs make the owner read what they change.
   const bool ordinary =
       object.size() <= kBatchedObjectBytesMax && MergeMethodOf(object) == MergeMethod::kByVersionVector;
   return ordinary && shard_->config->write_batch_min > 0 && deadline >= shard_->ReplicaDeadline(kBatchBytes);

@@ -82,7 +82,7 @@ ObjectBefore BeforeOfHeader(const ObjectSummary& header) {
 
 Async<Result<ObjectBefore>> ReadObjectLocked(LocalShard* shard, KeyPtr key, Result<Bytes> stored) {
   if (!stored) co_return Fail(std::move(stored.error()));
-  ObjectBefore before{{}, HasValue(*stored), IsPatchableHead(*stored)};
+  ObjectBefore before{{}, HasValue(*stored), IsHeadOfHashOrSet(*stored)};
   const Result<Bytes> joined = co_await shard->replica.ReadLocked(std::move(key), *std::move(stored));
   Result<Object> object = !joined ? Fail(joined.error()) : joined->empty() ? Object() : DecodeObjectOrHead(*joined);
   if (!object) co_return Fail(std::move(object.error()));
@@ -129,7 +129,7 @@ ObjectMutation::ObjectMutation(LocalShard* shard, const KeyPtr& key, ConflictRul
 bool ObjectMutation::ReplacesAll(const ObjectHeader& known) const {
   // A put of a Redis key reads what it replaces: its stamp must be later, and it notes the sums that it has seen.
   if (redis::IsRedisKey(key_->key)) return false;
-  if (conflicts_.sets_register()) return SupersedesAll(known, ConflictPolicy::kLastWriterWins, context);
+  if (conflicts_.overwrites_by_timestamp()) return SupersedesAll(known, ConflictPolicy::kLastWriterWins, context);
   // If only the latest sibling is shown, the write needs the times of all values.
   const bool may_show_latest = conflicts_.by_clock() && !conflicts_.siblings_on_conflict;
   return !may_show_latest && SupersedesAll(known, ConflictPolicy::kSiblings, context);

@@ -150,6 +150,7 @@ Async<Status> ObjectRequests::CheckCondition(const WriteTask* task, BucketProper
                                              PutCondition condition) {
   const KeyPtr& key = task->key;
   shard_->pauses.Begin();
+  // While this process was stalled, another owner took the key's writes. It needs time to hear that this one is back.
   const TimePoint now = shard_->Now(), heard = HeardAfterPauseAt(*shard_);
   if (now < heard) co_await shard_->env.SleepUntil(std::min(heard, task->deadline));
   const TimePoint read_at = shard_->Now();
