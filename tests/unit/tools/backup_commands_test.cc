@@ -101,7 +101,7 @@ TEST_F(BackupCommandsTest, RestoreSaysWhatItDoesAndTakesTheLatest) {
   const Outcome restored = Run({"restore", "file:///b", "--dry-run"});
   EXPECT_EQ(restored.code, 0) << restored.err;
   EXPECT_THAT(restored.out,
-              StartsWith("Restoring backup monday from 1970-01-01 00:00:01 UTC (5 objects). Objects "
+              StartsWith("Restoring backup monday from 1970-01-01 00:00:01 UTC (5 objects in all). Objects "
                          "deleted since then will reappear. Existing objects are not changed. This is a dry run"));
   EXPECT_THAT(started_.at(0), HasSubstr(R"("backup":"monday")"));
   EXPECT_EQ(Run({"restore", "file:///b", "friday"}).err, "dynamoctl: there is no backup friday in file:///b\n");

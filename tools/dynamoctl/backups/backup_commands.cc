@@ -299,7 +299,7 @@ Status RestoreBackup(const Settings& settings, BackupArguments arguments) {
   operation.backup = backup->id;
   if (!settings.json()) {
     *settings.out << fmt::format(
-                         "Restoring backup {} from {} UTC ({}){}. Objects deleted since then will reappear. {}.",
+                         "Restoring backup {} from {} UTC ({} in all){}. Objects deleted since then will reappear. {}.",
                          backup->id, TimeText(backup->began_ms), CountText(backup->objects, "object"),
                          operation.without_tables ? " without its tables" : "",
                          operation.replace ? "Existing objects are replaced, unless they are written during the restore"

@@ -257,7 +257,7 @@ Result<json::value> TableClient::SendSigned(std::string_view operation, const st
   std::string why = RefusalText(answer->status, refusal);
   if (type == "UnrecognizedClientException") {
     why += fmt::format(
-        "\n  Give the id of an access key, not a user's name, and its secret: with {}, or in "
+        "\n  No user has this key. Give the id of an access key, not a user's name, and its secret: with {}, or in "
         "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
         address_->key_options);
   }
