@@ -17,6 +17,7 @@ PAGE = ROOT / "docs" / "monitoring.md"
 ON = ["--set", "monitoring.podMonitors=true,monitoring.rules=true,monitoring.dashboards=true,monitoring.labels.team=test"]
 METRIC = re.compile(r"\b(?:dynamo|workqueue|controller_runtime|rest_client|leader_election)_\w+")
 ONLY_OF_SITES = {"dynamo_site_lag_seconds", "dynamo_table_stale_replicas"}
+PREFIX_OF_TRIGGERS = "dynamo_operator_trigger_"
 
 
 def check_alerts() -> str:
@@ -47,12 +48,17 @@ def metrics_of(part: str) -> set[str]:
     return set(METRIC.findall("\n".join(asked)))
 
 
+def metrics_of_triggers() -> set[str]:
+    """The operator exports these only while a trigger runs."""
+    return {name for name in metrics_of("operator") if name.startswith(PREFIX_OF_TRIGGERS)}
+
+
 def check_metrics(part: str, exported: str, of_site: bool = False) -> int:
-    """Checks that /metrics, given in `exported`, has all used metrics. Returns their number."""
+    """Checks that /metrics, given in `exported`, has all used metrics but those of triggers. Returns their number."""
     known = set(re.findall(r"^# TYPE (\w+)", exported, re.M))
     histograms = re.findall(r"^# TYPE (\w+) histogram", exported, re.M)
     known |= {f"{name}_{series}" for name in histograms for series in ("bucket", "count", "sum")}
-    asked = metrics_of(part) - (set() if of_site else ONLY_OF_SITES)
+    asked = metrics_of(part) - metrics_of_triggers() - (set() if of_site else ONLY_OF_SITES)
     if not asked or asked - known:
         raise Failed(f"alerts or dashboards use missing metrics: {sorted(asked - known)}")
     return len(asked)

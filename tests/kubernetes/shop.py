@@ -8,6 +8,7 @@ import time
 from typing import Any
 
 import clusters
+import monitoring
 from kubernetes import HERE, Failed, Kubernetes, run, wait_for
 from resources import await_reason, resource
 
@@ -94,6 +95,13 @@ def apply_the_folder(kube: Kubernetes) -> str:
     identity = in_shop(kube, "import boto3; print(boto3.client('sts').get_caller_identity()['Arn'])")
     expect(identity.endswith("assumed-role/shop/shop-demo.shop"), identity)
     return f"{printed.splitlines()[-1]}, as {identity}, with 0 Secrets in its namespace"
+
+
+def export_the_trigger(kube: Kubernetes) -> str:
+    operator, asked = Kubernetes(OPERATOR_NAMESPACE, kube.binaries), monitoring.metrics_of_triggers()
+    expect(bool(asked), "no alert uses a metric of triggers")
+    wait_for(f"the metrics {sorted(asked)}", 60, lambda: asked <= set(re.findall(r"^(\w+){", clusters.metrics_of_operator(operator), re.M)))
+    return f"{len(asked)} metrics of the alerts, all exported"
 
 
 def audit_lines(kube: Kubernetes) -> list[str]:
@@ -217,7 +225,8 @@ def rotate_a_key(kube: Kubernetes) -> str:
     return "both pods work without a failure, and the previous key goes after the old pod"
 
 
-STEPS = [("shop: apply the folder", apply_the_folder), ("shop: apply it again", apply_it_again), ("shop: add an index", add_an_index),
+STEPS = [("shop: apply the folder", apply_the_folder), ("shop: metrics of the trigger", export_the_trigger),
+         ("shop: apply it again", apply_it_again), ("shop: add an index", add_an_index),
          ("shop: fixed fields", refuse_what_cannot_change), ("shop: deletion policy", delete_by_policy), ("shop: rotate a key", rotate_a_key),
          ("shop: delete and apply", delete_and_apply_the_folder), ("shop: no API server", without_the_api_server)]  # fmt: skip
 
