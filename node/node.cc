@@ -115,6 +115,10 @@ bool MostMembersAreUp(const ClusterView& view) {
   return 2 * up > std::ssize(members);
 }
 
+bool IsOnlyMember(const ClusterView& view) {
+  return view.topology != nullptr && view.topology->MemberIds().size() == 1;
+}
+
 // Hands connections to the shards in turn, each on its own thread.
 Listener::Deliver InTurn(std::vector<ShardLoop*> loops, std::function<void(size_t, int, bool)> adopt) {
   return [loops = std::move(loops), adopt = std::move(adopt), next = size_t{0}](int descriptor, bool ipv6) mutable {
@@ -459,14 +463,22 @@ void Node::AwaitMembers() {
   most_are_up->get_future().wait_for(kMembersUpTimeout);
 }
 
-// Until then the node would refuse its first clients. A node that has reached no member need not wait.
+// Until then the node would refuse its first clients.
 void Node::AwaitShards() {
   auto ended = std::make_shared<std::promise<void>>();
-  shards_.front()->loop().Call([this, ended] {
-    if (service_->view()->up.size() == 1) return ended->set_value();
+  Duration timeout = kShardsServeTimeout;
+  shards_.front()->loop().Call([this, ended, &timeout] {
+    const ClusterViewPtr view = service_->view();
+    if (IsOnlyMember(*view)) {
+      // It waits for the probes of members that its volume may have forgotten.
+      timeout += 2 * config_.service.membership.failure_detector.probe_interval;
+    } else if (view->up.size() == 1) {
+      // It serves only once another member has started, which may wait for this start to end.
+      return ended->set_value();
+    }
     service_->OnStartEnded([ended] { ended->set_value(); });
   });
-  ended->get_future().wait_for(kShardsServeTimeout);
+  ended->get_future().wait_for(timeout);
 }
 
 // Several clients of Redis Cluster read a new map only if a node refuses their connection.

@@ -10,6 +10,7 @@
 #include "common/admin/client.h"
 #include "tests/cluster/node_process.h"
 #include "tests/cluster/real_cluster.h"
+#include "tests/cluster/store_client.h"
 
 namespace dynamo::cluster {
 namespace {
@@ -94,6 +95,19 @@ TEST_F(StartTest, DataSurvivesARestart) {
   EXPECT_EQ(after.node_id, before.node_id);
   EXPECT_EQ(after.cluster_id, before.cluster_id);
   EXPECT_EQ(after.boot_number, before.boot_number + 1);
+}
+
+// The service manager hears at the same time that the node is ready.
+TEST_F(StartTest, TheOnlyMemberServesOnceItSaysThatItHasStarted) {
+  cluster_.Create(8);
+  StoreClient client({node().http()}, {}, /*seed=*/1);
+  ASSERT_EQ(client.Send(StoreClient::Put("key", "", "value")).response.status / 100, 2);
+  EXPECT_EQ(node().Terminate(), 0) << node().Log();
+  const size_t logged = node().Log().size();
+  node().Start();
+  ASSERT_TRUE(
+      Eventually(std::chrono::seconds(20), [&] { return node().Log().substr(logged).contains("node_started"); }));
+  EXPECT_EQ(client.Send(StoreClient::Get("key", "")).response.status, 200);
 }
 
 }  // namespace
