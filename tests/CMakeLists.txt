@@ -9,6 +9,13 @@ function(dynamo_script_test name layer script)
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/${script}" "${PROJECT_BINARY_DIR}/bin" ${ARGN})
 endfunction()
 
+# dynamo_client_test(<name> <script> <arguments>...): the same for the layer `compat`. Its tests mostly wait, and each has
+# addresses of its own, so they run side by side.
+function(dynamo_client_test name script)
+  dynamo_script_test(${name} compat ${script} ${ARGN})
+  set_tests_properties(${name} PROPERTIES RUN_SERIAL OFF)
+endfunction()
+
 add_library(dynamo_test_paths STATIC lib/paths.cc)
 target_include_directories(dynamo_test_paths PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(dynamo_test_paths PRIVATE
@@ -34,7 +41,8 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   add_subdirectory(bench)
   add_subdirectory(chaos)
   # Layers whose tests are scripts.
-  foreach(layer IN ITEMS compat fresh package)
+  dynamo_client_test(compat compat/run)
+  foreach(layer IN ITEMS fresh package)
     dynamo_script_test(${layer} ${layer} ${layer}/run)
   endforeach()
   dynamo_script_test(kubernetes_manual kubernetes kubernetes/run --manual)
@@ -61,7 +69,7 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   endforeach()
   dynamo_script_test(large_sets races bench/large_sets.py)
   # The manual says what the programs do.
-  dynamo_program_test(manual_commands compat NEEDS programs PROPERTIES RUN_SERIAL ON
+  dynamo_program_test(manual_commands compat NEEDS programs
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/commands.py" "${PROJECT_BINARY_DIR}")
   dynamo_program_test(manual_settings contract NEEDS dynamo-node
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/manual/settings.py" "${PROJECT_BINARY_DIR}/bin/dynamo-node" --check)
@@ -69,11 +77,11 @@ if(NOT DYNAMO_SANITIZE) # These tests do not benefit from sanitizers.
   foreach(test IN ITEMS redis_import redis_beside_clients redis_cluster dynamodb_model dynamodb_differential dynamodb_import
                         dynamodb_kinesis dynamodb_recovery dynamodb_replicas dynamodb_exports dynamodb_triggers dynamodb_moves
                         log_take_over token_logins)
-    dynamo_script_test(${test} compat compat/${test}.py)
+    dynamo_client_test(${test} compat/${test}.py)
   endforeach()
-  dynamo_script_test(redis_differential_consistent compat compat/redis_differential.py --consistent --commands 4000)
+  dynamo_client_test(redis_differential_consistent compat/redis_differential.py --consistent --commands 4000)
   dynamo_script_test(console console console/run "${PROJECT_BINARY_DIR}/console")
   dynamo_program_test(kubectl_dynamo unit COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/package/kubectl_dynamo_test.py")
-  dynamo_program_test(backups_in_s3 compat NEEDS contract_test PROPERTIES RUN_SERIAL ON
+  dynamo_program_test(backups_in_s3 compat NEEDS contract_test
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/compat/s3" $<TARGET_FILE:contract_test>)
 endif()
