@@ -124,6 +124,9 @@ def many_nodes(kube: Kubernetes) -> str:
     said = scaling.under_load(kube, "many", change)
     if (changes := scaling.events(kube, "NodeJoined") - before) != 1:
         raise Failed(f"{changes} changes of the ring")
+    # The last step restarts each node several times.
+    scaling.scale(kube, 3)
+    scaling.settle(kube, 3)
     return f"3 to 7 in one change of the ring: {said}"
 
 
