@@ -125,12 +125,12 @@ def deleted_pod(kube: Kubernetes) -> str:
 
 
 def make_tiny_volume(kube: Kubernetes) -> None:
-    """Creates a volume of 64 MiB on the node n1, with a storage class that has no provisioner."""
+    """Creates a volume on the machine n1 that is smaller than the reserve of a node. Its storage class has no provisioner."""
     path = "/var/lib/dynamo-kube-volumes/tiny"
-    run(HERE / "node", "exec", "n1", "sh", "-c", f"mkdir -p {path} && mount -t tmpfs -o size=64m,mode=777 tiny {path}")
+    run(HERE / "node", "exec", "n1", "sh", "-c", f"mkdir -p {path} && mount -t tmpfs -o size=32m,mode=777 tiny {path}")
     here = {"key": "kubernetes.io/hostname", "operator": "In", "values": ["n1"]}
     kube.apply(json.dumps({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "tiny"}, "spec": {
-        "capacity": {"storage": "64Mi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "tiny", "local": {"path": path},
+        "capacity": {"storage": "32Mi"}, "accessModes": ["ReadWriteOnce"], "storageClassName": "tiny", "local": {"path": path},
         "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [here]}]}}}}))
 
 
@@ -139,7 +139,7 @@ def invalid_clusters(kube: Kubernetes) -> str:
     one = {"replicas": 1, "racks": [{"name": "a"}], "replication": {"factor": 1}}
     kube.apply(cluster("noimage", **{**one, "image": "localhost/none:1"}))
     kube.apply(cluster("noclass", **{**one, "storage": {"size": "1Gi", "storageClassName": "none"}}))
-    kube.apply(cluster("nospace", **{**one, "storage": {"size": "64Mi", "storageClassName": "tiny"}}))
+    kube.apply(cluster("nospace", **{**one, "storage": {"size": "32Mi", "storageClassName": "tiny"}}))
     kube.apply(cluster("noduration", **{**one, "config": {"hint-retry-ms": "soon"}}))
     said = [wait_for_reason(kube, "noimage", "PodsBlocked", "localhost/none:1"),
             wait_for_reason(kube, "noclass", "PodsBlocked", "Unschedulable"),
