@@ -30,7 +30,7 @@ struct Refusal {
 };
 
 std::optional<std::string> VariableIfSet(const std::string& name) {
-  const std::string value(Trimmed(EnvironmentVariable(name).value_or("")));
+  std::string value(Trimmed(EnvironmentVariable(name).value_or("")));
   if (value.empty()) return std::nullopt;
   return value;
 }
