@@ -1,6 +1,5 @@
 #include "node/api_servers.h"
 
-#include <cstdlib>
 #include <string>
 #include <utility>
 

@@ -1,6 +1,5 @@
 #include "node/shard_thread.h"
 
-#include <cstdlib>
 #include <optional>
 #include <string>
 #include <thread>

@@ -4,7 +4,6 @@
 #include <yaml-cpp/yaml.h>
 
 #include <charconv>
-#include <cstdlib>
 #include <filesystem>
 #include <sstream>
 #include <utility>

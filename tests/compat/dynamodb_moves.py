@@ -236,8 +236,11 @@ class Moves(unittest.TestCase):
         self.assertEqual(self.ctl("import", self.url).wait(), 0)
         self.source.call("PutItem", TableName=self.table, Item=item_of(1, "other"))
         compare = self.ctl("compare", self.url, "--settle-seconds", "1")
-        for version in itertools.takewhile(lambda _: compare.process.poll() is None, itertools.count()):
-            self.source.call("PutItem", TableName=self.table, Item=item_of(1, str(version)))
+        versions = itertools.count()
+        deadline = time.monotonic() + 60
+        while compare.process.poll() is None:
+            self.assertLess(time.monotonic(), deadline, "compare does not end")
+            self.source.call("PutItem", TableName=self.table, Item=item_of(1, str(next(versions))))
         self.assertEqual(compare.differences(), [("changing", key_of(1))])
         self.assertEqual(compare.wait(), 3)
 

@@ -1,13 +1,16 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/json/serialize.hpp>
+#include <chrono>
 #include <map>
 #include <memory>
 #include <optional>
 #include <ostream>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "common/admin/client.h"
@@ -227,6 +230,21 @@ Result<std::vector<admin::CreateOperation::Member>> ParseMembers(const std::stri
   return out;
 }
 
+// Each member loads its partitions after it has stored the topology, and refuses requests until then.
+Status AwaitMembers(admin::Client& client) {
+  constexpr auto kAskEvery = std::chrono::milliseconds(20);
+  constexpr auto kPatience = std::chrono::seconds(10);
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  while (true) {
+    const auto safety = client.GetSafety("");
+    if (!safety) return Fail(safety.error());
+    if (safety->unanswered.empty()) return {};
+    if (std::chrono::steady_clock::now() >= deadline)
+      return Fail(Errc::kTimeout, fmt::format("no answer from {}", fmt::join(safety->unanswered, ", ")));
+    std::this_thread::sleep_for(kAskEvery);
+  }
+}
+
 Status Create(const Settings& settings, const CreateArguments& arguments) {
   auto members = ParseMembers(arguments.members);
   if (!members) return Fail(members.error());
@@ -238,8 +256,12 @@ Status Create(const Settings& settings, const CreateArguments& arguments) {
   operation.members = std::move(*members);
   // The same arguments give the same id, so that a repeated command creates the cluster only once.
   const std::string id = OperationId(arguments.operation_id, "create", json::serialize(ToJson(operation)));
-  const auto done = admin::Client(settings.admin).Start(id, "create", operation);
+  admin::Client client(settings.admin);
+  const auto done = client.Start(id, "create", operation);
   if (!done) return Fail(done.error());
+  // No failure, since the cluster exists, and a repeated command may find a member down.
+  if (const Status serving = AwaitMembers(client); !serving)
+    PrintMessage(*settings.err, "the cluster may not serve yet: " + serving.error().message);
   if (settings.json()) return PrintJson(settings, ToJson(*done));
   *settings.out << fmt::format("Created cluster {}: {}\n", done->cluster_id, done->message);
   return {};

@@ -4,7 +4,6 @@
 
 #include <CLI/CLI.hpp>
 #include <boost/json/serialize.hpp>
-#include <cstdlib>
 #include <map>
 #include <memory>
 #include <ostream>

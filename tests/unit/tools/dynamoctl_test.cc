@@ -181,6 +181,24 @@ TEST(Dynamoctl, CreateSendsAllMembersUnderAStableId) {
   EXPECT_EQ(bodies.back(), bodies[0]);
 }
 
+TEST(Dynamoctl, CreateEndsWhenAllMembersServe) {
+  ScriptedNode node;
+  node.server.Put(R"(/operations/.*)", [](const httplib::Request&, httplib::Response& response) {
+    response.set_content(R"({"state":"done","message":"m","clusterID":"c"})", "application/json");
+  });
+  std::vector<std::string> starting{"a", "b", "c"};
+  node.server.Get("/safety", [&starting](const httplib::Request&, httplib::Response& response) {
+    starting.pop_back();
+    admin::Safety safety;
+    safety.unanswered = starting;
+    response.set_content(boost::json::serialize(ToJson(safety)), "application/json");
+  });
+  const Outcome created = Ctl({"cluster", "create", "--members", "a:1,b:1,c:1", "--admin", node.endpoint()});
+  EXPECT_EQ(created.code, 0);
+  EXPECT_EQ(created.err, "");
+  EXPECT_TRUE(starting.empty());
+}
+
 TEST(Dynamoctl, TypeCreateNeedsNoEpochAndHasAStableId) {
   ScriptedNode node;
   std::vector<std::string> paths, bodies;
