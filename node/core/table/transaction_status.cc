@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/core/table/item/codec.h"
+#include "node/core/table/item_change.h"
+
 namespace dynamo::table {
 namespace {
 
