@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/base/text.h"
@@ -36,6 +37,8 @@ class LogBridge final : public rocksdb::Logger {
     if (level < rocksdb::WARN_LEVEL || level == rocksdb::HEADER_LEVEL) return;
     char line[512];
     std::vsnprintf(line, sizeof(line), format, arguments);
+    // A read that TableFile has put off is no fault.
+    if (std::string_view(line).contains(rocksdb::Status::Busy().ToString())) return;
     log_.Warn("rocksdb message={}", Quoted(line));
   }
 
@@ -115,6 +118,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const StoreMemory& memory, std::share
   rocksdb::ColumnFamilyOptions options;
   options.write_buffer_size = memory.write_buffer_bytes;
   options.max_write_buffer_number = kWriteBuffersMax;
+  // A buffer counts its whole blocks as unflushed, and a full disk keeps that much of its reserve free.
+  options.arena_block_size = std::min(memory.write_buffer_bytes / 64, kMiB);
   // New keys are looked up before they are written. Without a filter that costs several us for each buffer.
   options.memtable_whole_key_filtering = true;
   options.memtable_prefix_bloom_size_ratio = 0.01;

@@ -176,8 +176,9 @@ void RocksdbSyncer::CheckSpace() {
 void RocksdbSyncer::TryRecover() {
   const std::optional<FreeSpace> space = MeasureSpace();
   const bool has_space = !space || space->free_bytes >= 2 * settings_.free_bytes_min;
-  // A store that stays read-only still stores votes and the topology once it is resumed.
-  if (health_->out_of_space() && (has_space || reserve_level_ != ReserveLevel::kUsedUp)) Resume();
+  // A store that stays read-only still stores votes and the topology once it is resumed, and only then frees space.
+  const bool flush_fits = has_space || space->spare_bytes() > settings_.free_bytes_min / 16;
+  if (health_->out_of_space() && flush_fits) Resume();
   if (has_space) health_->MarkRecovered();
 }
 

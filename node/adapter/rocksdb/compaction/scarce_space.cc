@@ -52,7 +52,7 @@ void ScarceSpace::Review() {
   }
   const bool is_full = health_->low_on_space();
   if (!is_full) has_garbage_ = true;
-  if (!is_scarce_ || !NextRoom() || Clock::now() < rests_until_) return;
+  if (!is_scarce_ || !NextRoom() || Rests()) return;
   if (is_full && has_garbage_) {
     has_garbage_ = false;
     FlushIfAtLeast(/*unflushed_bytes=*/0);
@@ -60,6 +60,14 @@ void ScarceSpace::Review() {
   } else if (HasManyNewTables()) {
     CompactAll();
   }
+}
+
+// Deletions go on during a rest, and could take all that is left for the compaction after it.
+bool ScarceSpace::Rests() const {
+  if (Clock::now() >= rests_until_) return false;
+  if (!health_->low_on_space()) return true;
+  const uint64_t free_bytes = FreeSpace::Of(db_).value_or(FreeSpace()).free_bytes;
+  return free_bytes + reserve_bytes_ / 8 > free_after_compaction_;
 }
 
 // A flush gives back the log, which has each write in full.
@@ -92,6 +100,7 @@ void ScarceSpace::CompactAll() {
     if (!status.ok() && !status.IsIncomplete() && !status.IsShutdownInProgress()) failure = std::move(status);
   }
   const uint64_t free_after = FreeSpace::Of(db_).value_or(FreeSpace()).free_bytes;
+  free_after_compaction_ = free_after;
   const Clock::time_point ended = Clock::now();
   const bool has_gained = free_after > free_before + reserve_bytes_ / 16;
   if (!has_gained) rests_until_ = ended + kRestForWork * (ended - began);

@@ -45,6 +45,7 @@ class ScarceSpace {
 
   bool IsScarceNow() const;
   void SetAutomaticCompactions() const;
+  bool Rests() const;
   // Returns whether it has flushed.
   bool FlushIfAtLeast(uint64_t unflushed_bytes) const;
   bool HasManyNewTables() const;
@@ -61,6 +62,7 @@ class ScarceSpace {
   // Something may have been deleted or replaced since the last compaction on a full disk.
   std::atomic<bool> has_garbage_ = true;
   Clock::time_point rests_until_;
+  uint64_t free_after_compaction_ = 0;
 };
 
 }  // namespace dynamo

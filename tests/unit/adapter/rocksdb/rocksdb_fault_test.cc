@@ -337,7 +337,7 @@ TEST_P(RocksdbFull, DuringACompactionStillStoresVotes) {
 
 TEST_F(RocksdbFault, StoresVotesAgainOnceAFlushFits) {
   ASSERT_TRUE(Put("k", "v"));
-  disk_->free_bytes = reserve() - 1;
+  disk_->free_bytes = reserve() / 5;
   disk_->full = true;
   ASSERT_FALSE(Put("during", "v"));
   disk_->full = false;

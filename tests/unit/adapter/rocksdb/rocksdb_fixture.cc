@@ -81,7 +81,7 @@ Status StoreFixture::Open() {
     std::lock_guard lock(mutex_);
     stopped_ = why;
   };
-  Result<std::unique_ptr<RocksdbStore>> opened = RocksdbStore::Open(settings_, Logger(), &metrics_, hooks);
+  Result<std::unique_ptr<RocksdbStore>> opened = RocksdbStore::Open(settings_, log_, &metrics_, hooks);
   if (!opened) return Fail(std::move(opened.error()));
   store_ = std::move(*opened);
   shard_ = std::make_unique<TestShard>(store_.get());

@@ -86,6 +86,7 @@ class StoreFixture {
 
   const TemporaryDirectory& directory() const { return directory_; }
   StoreSettings& settings() { return settings_; }
+  Logger& log() { return log_; }
   RocksdbStore& store() { return *store_; }
   TestShard& shard() { return *shard_; }
   Metrics& metrics() { return metrics_; }
@@ -96,6 +97,7 @@ class StoreFixture {
   TemporaryDirectory directory_;
   rocksdb::Env* env_;
   StoreSettings settings_;
+  Logger log_;
   Metrics metrics_;
   mutable std::mutex mutex_;
   std::string stopped_;

@@ -69,6 +69,15 @@ TEST_F(StoreSpaceTest, TellsTheBytesOfEachBucketAlsoInBlobFiles) {
   EXPECT_NEAR(static_cast<double>(bytes.at(2)), 3'000'000, 50'000);
 }
 
+// Each such estimate on a full disk would cause a flush.
+TEST_F(StoreSpaceTest, SmallWritesDoNotPassForAFullWriteBuffer) {
+  fixture_.settings().memory.write_buffer_bytes = 8u << 20;
+  ASSERT_TRUE(fixture_.Open());
+  for (const ColumnFamily family : {ColumnFamily::kObjects, ColumnFamily::kNames, ColumnFamily::kMeta})
+    ASSERT_TRUE(fixture_.shard().Put(family, "key", Noise(10'000)));
+  EXPECT_LT(FreeSpace::Of(&fixture_.store().db()).value().unflushed_bytes, 1u << 20);
+}
+
 TEST_F(StoreSpaceTest, DebtGrowsWithLevel0AndIsFullBeforeTheStop) {
   ASSERT_TRUE(fixture_.store().db().SetOptions(objects(), {{"disable_auto_compactions", "true"}}).ok());
   std::vector<double> debts{0};

@@ -88,6 +88,20 @@ TEST_F(TableReads, RefusalOfFilterIndexOrDataIsNeitherAbsenceNorDamage) {
   }
 }
 
+TEST_F(TableReads, RefusalOfADictionaryIsNotLogged) {
+  rocksdb::CompactRangeOptions with_dictionary;
+  with_dictionary.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+  ASSERT_TRUE(fixture_.store().db().CompactRange(with_dictionary, objects(), nullptr, nullptr).ok());
+  fixture_.log() = Logger(LogLevel::kWarn, [](LogLevel, std::string_view line) { ADD_FAILURE() << line; });
+  ASSERT_TRUE(fixture_.Open());
+  for (size_t bytes_max = 0; bytes_max < (32u << 10); bytes_max += 1024) {
+    const TableReadLimit limit({.bytes_max = bytes_max});
+    std::string value;
+    fixture_.store().db().Get({}, objects(), KeyOf(7), &value).PermitUncheckedError();
+    EXPECT_EQ(limit.refusal(), TableReadLimit::Refusal::kNotNow);
+  }
+}
+
 TEST_F(TableReads, ShardLeavesALargeValueToTheReaders) {
   EXPECT_EQ(Try("large"), "<disk>");
   EXPECT_EQ(Text(fixture_.shard().Run(storage().GetSmall(ColumnFamily::kObjects, "large"))), "<too_large>");
