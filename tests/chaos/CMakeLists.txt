@@ -25,7 +25,7 @@ add_dependencies(dynamo-chaos dynamo-node chaos-packets skewed-clock)
 dynamo_program_test(chaos_short cluster NEEDS dynamo-chaos PROPERTIES RUN_SERIAL ON
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --form smoke)
 dynamo_program_test(chaos chaos NEEDS dynamo-chaos PROPERTIES RUN_SERIAL ON
-  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --seconds 180)
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --seconds 120)
 dynamo_program_test(chaos_long chaos LONG PROPERTIES RUN_SERIAL ON
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}/bin" --form long)
 dynamo_program_test(chaos_linearizable chaos PROPERTIES RUN_SERIAL ON

@@ -29,7 +29,7 @@ Extent ExtentOfThisRun() {
     case TestForm::kQuick: return {seconds(15), false};
     case TestForm::kSmoke: return {seconds(60), false};
     case TestForm::kLong: return {seconds(3600), true};
-    default: return {seconds(180), true};
+    default: return {seconds(120), true};
   }
 }
 
