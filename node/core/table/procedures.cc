@@ -361,7 +361,7 @@ class ProcedureRun {
     return Finished();
   }
 
-  Result<TransactionStatus> Serve(Begin begin) { return BeginStatus(std::move(begin), view_); }
+  Result<TransactionStatus> Serve(Begin begin) { return BeginStatus(begin, view_); }
   Result<Decided> Serve(const Decide& decide) { return DecideStatus(decide, view_); }
 
   Result<Swept> Serve(const Forget& forget) {
