@@ -1,4 +1,4 @@
-"""Operands of co_await that g++ miscompiles: it evaluates the arguments of both branches of a conditional."""
+"""Uses of co_await that compile, and are wrong."""
 
 from __future__ import annotations
 
@@ -7,7 +7,17 @@ from collections.abc import Iterator
 
 from tree import Tree, Violation
 
+# g++ evaluates the arguments of both branches.
 _AWAITED_CONDITIONAL = re.compile(r"\bco_await\s*\((?!\*|this\b)[^;]*\?")
+# The next topology frees these lists. The body of a loop is what is indented further than its head.
+_LOOP_OVER_OWNERS = re.compile(
+    r"^(?P<indent> *)for \([^;\n]* :\s+[\w.>()-]*\b(?:OwnersOf|PendingOwnersOf|PreferenceListOf)\((?P<body>.*(?:\n(?P=indent) .*|\n *$)*)",
+    re.MULTILINE,
+)
+
+
+def _line_of(match: re.Match[str]) -> int:
+    return match.string.count("\n", 0, match.start()) + 1
 
 
 def check(tree: Tree) -> Iterator[Violation]:
@@ -16,5 +26,7 @@ def check(tree: Tree) -> Iterator[Violation]:
             continue
         code = "\n".join(file.code_lines)
         for match in _AWAITED_CONDITIONAL.finditer(code):
-            line = code.count("\n", 0, match.start()) + 1
-            yield Violation(file.path, line, "awaited conditional", "choose the call first, and await it in a statement of its own")
+            yield Violation(file.path, _line_of(match), "awaited conditional", "choose the call first, and await it in a statement of its own")
+        for match in _LOOP_OVER_OWNERS.finditer(code):
+            if "co_await" in match["body"]:
+                yield Violation(file.path, _line_of(match), "awaiting loop", "copy the list first, since the next topology frees it")

@@ -120,6 +120,15 @@ class Awaits(TidyTest):
     def test_accepts_a_conditional_in_the_arguments(self):
         self.assert_clean({"node/core/ring.cc": "int f() { x = co_await (*g)(a ? b : c); }\n"})
 
+    def test_finds_a_loop_over_the_owners_that_awaits(self):
+        loop = "for (const NodeId owner : shard_->OwnersOf(partition, n)) {\n  Note(owner);\n  co_await Ask(owner);\n}\n"
+        self.assert_one("node/core/ring.cc:1: awaiting loop", {"node/core/ring.cc": loop})
+
+    def test_accepts_a_copy_of_the_owners_and_a_wait_after_the_loop(self):
+        copied = "for (const NodeId owner : std::vector(shard_->OwnersOf(partition, n))) co_await Ask(owner);\n"
+        ended = "for (const NodeId owner : shard_->OwnersOf(partition, n)) {\n  Note(owner);\n}\nco_await Ask();\n"
+        self.assert_clean({"node/core/ring.cc": copied + ended})
+
 
 class Conditions(TidyTest):
     PATH = "node/service/global/a.cc"

@@ -125,7 +125,8 @@ Async<Status> RangeBackup::CatchUp() {
 // The copy of an owner that has dropped damaged tables is fetched, but does not count.
 Async<> RangeBackup::CompareWithOwners() {
   uint32_t intact = shard_->lost_objects.MayBeIn(range_.partition) ? 0 : 1;
-  for (const NodeId owner : shard_->OwnersOf(range_.partition, range_.n_val)) {
+  const std::vector<NodeId> owners = shard_->OwnersOf(range_.partition, range_.n_val);
+  for (const NodeId owner : owners) {
     if (owner == shard_->self || !shard_->IsUp(owner)) continue;
     const Status is_intact = co_await CheckIsIntact(shard_, range_, owner);
     if (co_await anti_entropy_->FetchAllOf(range_, owner) && is_intact) ++intact;
