@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from tree import Tree, Violation
+from tree import Tree, Violation, line_at
 
 # g++ evaluates the arguments of both branches.
 _AWAITED_CONDITIONAL = re.compile(r"\bco_await\s*\((?!\*|this\b)[^;]*\?")
@@ -16,17 +16,15 @@ _LOOP_OVER_OWNERS = re.compile(
 )
 
 
-def _line_of(match: re.Match[str]) -> int:
-    return match.string.count("\n", 0, match.start()) + 1
-
-
 def check(tree: Tree) -> Iterator[Violation]:
     for file in tree.cpp:
         if file.path.startswith("tests/"):
             continue
         code = "\n".join(file.code_lines)
         for match in _AWAITED_CONDITIONAL.finditer(code):
-            yield Violation(file.path, _line_of(match), "awaited conditional", "choose the call first, and await it in a statement of its own")
+            line = line_at(code, match.start())
+            yield Violation(file.path, line, "awaited conditional", "choose the call first, and await it in a statement of its own")
         for match in _LOOP_OVER_OWNERS.finditer(code):
             if "co_await" in match["body"]:
-                yield Violation(file.path, _line_of(match), "awaiting loop", "copy the list first, since the next topology frees it")
+                line = line_at(code, match.start())
+                yield Violation(file.path, line, "awaiting loop", "copy the list first, since the next topology frees it")

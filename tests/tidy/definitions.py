@@ -6,7 +6,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from tree import SourceFile, Tree, Violation
+from tree import SourceFile, Tree, Violation, line_at
 
 _NAMESPACE = re.compile(r"\bnamespace\b\s*([\w:]*)\s*$")
 _TEMPLATE_HEAD = re.compile(r"\btemplate\s*<(?:[^<>]|<[^<>]*>)*>")
@@ -43,7 +43,7 @@ def heads_of(file: SourceFile) -> Iterator[tuple[int, list[str | None], str]]:
     for match in re.finditer(r"[{};]", code):
         head, head_start = code[head_start:match.start()], match.end()
         if match.group(0) == "{":
-            yield code.count("\n", 0, match.start()) + 1, list(scopes), head
+            yield line_at(code, match.start()), list(scopes), head
         if match.group(0) == "}":
             if scopes:
                 scopes.pop()

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from tree import SourceFile, Tree, Violation
+from tree import SourceFile, Tree, Violation, line_at
 
 _DECLARED = re.compile(r"\bAsync<(?P<type>[^;(){}]*)>\s+(?:\w+::)*(?P<name>\w+)\s*\(")
 _STATEMENT = re.compile(r"(?:^|[;{}]|\belse|(?<!\(void)\))\s*(?P<call>co_await\s+(?:[\w\]\[()*]+(?:\.|->|::))*(?P<name>\w+)\s*\()")
@@ -19,7 +19,7 @@ def check(tree: Tree) -> Iterator[Violation]:
     for file in tree.cpp:
         for match in _STATEMENT.finditer(file.code):
             if match["name"] in carriers and _is_whole_statement(file, match.end("call")):
-                line = file.code.count("\n", 0, match.start("call")) + 1
+                line = line_at(file.code, match.start("call"))
                 why = f"`co_await {match['name']}` returns a Result: handle it, or cast it to void and give the reason"
                 yield Violation(file.path, line, "dropped result", why)
 

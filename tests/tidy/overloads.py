@@ -6,7 +6,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from tree import SourceFile, Tree, Violation
+from tree import SourceFile, Tree, Violation, line_at
 
 FOLDERS = ("common/", "node/", "operator/", "tools/")
 
@@ -34,7 +34,7 @@ def _functions_of(file: SourceFile) -> Iterator[tuple[int, tuple[str, ...]]]:
         return
     for start, end in [(0, len(text))] if file.path.endswith(".h") else [found.span() for found in _UNNAMED.finditer(text)]:
         for function in _FUNCTION.finditer(text, start, end):
-            yield text.count("\n", 0, function.start()) + 1, (f"{namespace[1]}::{function[1]}", *_kinds_of(function[2]))
+            yield line_at(text, function.start()), (f"{namespace[1]}::{function[1]}", *_kinds_of(function[2]))
 
 
 def _kinds_of(parameters: str) -> Iterator[str]:

@@ -103,6 +103,10 @@ _NOT_NEWLINE = re.compile(r"[^\n]")
 _INCLUDE_LINE = re.compile(r"^\s*#\s*include\b")
 
 
+def line_at(text: str, offset: int) -> int:
+    return text.count("\n", 0, offset) + 1
+
+
 def blank_comments_and_literals(text: str) -> str:
     """Blanks comments and the text between the quotes of literals, but not includes."""
 
